@@ -14,15 +14,22 @@ let used = 0
 export function copyOf(bytes: Uint8Array): Uint8Array {
   const { length } = bytes
   if (length <= heapBytesMax || length > blockBytes / 2) return new Uint8Array(bytes)
+  const copy = roomFor(length)
+  copy.set(bytes)
+  return copy
+}
+
+/** Bytes that the caller fills at once: what is in them is anything. They may share a block, as a copy does. */
+export function roomFor(length: number): Uint8Array {
+  if (length > blockBytes / 2) return new Uint8Array(length)
   if (used + length > blockBytes) {
     block = newBlock()
     used = 0
   }
-  const copy = new Uint8Array(block.buffer, used, length)
-  copy.set(bytes)
-  // The next one is aligned, as Node's own are.
+  const bytes = new Uint8Array(block.buffer, used, length)
+  // The next ones are aligned, as Node's own are.
   used = (used + length + 7) & ~7
-  return copy
+  return bytes
 }
 
 /** These blocks are soon free again, so they may be larger: with small ones, to make them takes as long as to fill them. */

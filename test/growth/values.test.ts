@@ -13,7 +13,6 @@ describe('a value', () => {
       const { data } = node
       assert.ok(data !== undefined && !sharesBlock(data))
       fixture.state.tree.settle(0)
-      fixture.state.tree.settle(0)
       assert.equal(fixture.state.tree.find('/a')?.data, data)
     }
   })

@@ -109,8 +109,8 @@ export const testMutants: readonly TestMutant[] = [
     [
       'jobs are given out beside a master of an earlier version',
       'core/tree/desk/desk',
-      '/masters`)?.numChildren ?? 0) > 0',
-      '/masters`)?.numChildren ?? 0) > 9',
+      "'masters')?.numChildren ?? 0) > 0",
+      "'masters')?.numChildren ?? 0) > 9",
     ],
     ['a worker that drains gets jobs', 'core/tree/desk/desk', '!isDraining && jobs < capacity', 'jobs < capacity'],
     [
@@ -125,7 +125,12 @@ export const testMutants: readonly TestMutant[] = [
       'assignment?.czxid === token',
       'assignment !== undefined',
     ],
-    ['jobs of a dead worker are not given to others', 'core/tree/desk/desk', 'yield* this.#bury(context)', 'yield 1'],
+    [
+      'jobs of a dead worker are not given to others',
+      'core/tree/desk/desk',
+      'yield* this.#bury(context, root)',
+      'yield 1',
+    ],
     [
       'a restored member does not know which jobs wait',
       'core/tree/desk/desk-index',

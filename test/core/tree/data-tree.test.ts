@@ -30,7 +30,8 @@ function newNode(counter: number): Znode {
 /** A tree with the given nodes, attached in this order with zxid 1, 2, and so on. */
 function treeOf(...paths: string[]): DataTree {
   const tree = new DataTree()
-  for (const [index, path] of paths.entries()) tree.attach(tree.findNearest(path).node, path, newNode(index + 1))
+  for (const [index, path] of paths.entries())
+    tree.attach(tree.findNearest(path).node, { path, node: newNode(index + 1) })
   return tree
 }
 
@@ -50,7 +51,7 @@ describe('DataTree', () => {
     for (let level = 1; level <= depth && parent !== undefined; level += 1) {
       path += '/a'
       const node = newNode(level)
-      tree.attach(parent, path, node)
+      tree.attach(parent, { path, node })
       parent = node
     }
     assert.equal([...walk(tree, '/a')].length, depth)

@@ -6,8 +6,10 @@ import type { DecisionRequest } from '../../../lib/core/tree/decisions.ts'
 import type { OperationResult } from '../../../lib/core/tree/operation.ts'
 import { dataBytesMax } from '../../../lib/core/tree/request-limits.ts'
 import { Restoration } from '../../../lib/core/tree/restoration.ts'
+import { finish } from '../../../lib/core/tree/steps.ts'
 import { zxidPlus, zxidZero } from '../../../lib/core/zab/zxid.ts'
 import { alice, bob, bytes, Fixture } from './fixture.ts'
+import { digestOfState, stateFrom } from './state.ts'
 
 const root = '/jobs/mails'
 
@@ -278,6 +280,32 @@ describe('a desk', () => {
     const steps = state.applyInSteps(stamp, request, () => {})
     while (steps.next().done !== true) assert.ok(state.deciders.jobs.nextDueAt >= 0)
     assert.deepEqual([desk.assigned('w'), state.deciders.jobs.nextDueAt], [100, 0])
+  })
+
+  it('is read out as it was while it fills inboxes in steps', () => {
+    for (let readAt = 0; readAt < 12; readAt += 1) {
+      const desk = new Desk()
+      const workers = ['w1', 'w2', 'w3', 'w4']
+      for (const worker of workers) desk.work(worker)
+      desk.create(`${root}/paused`)
+      desk.add(8)
+      const { state } = desk
+      // Empty inboxes and waiting jobs become bytes.
+      state.tree.settle(0)
+      const digest = digestOfState(state)
+      const frozen = state.freeze()
+      const stamp = { zxid: zxidPlus(state.lastZxid, 1), timeMs: 0, clockMs: state.clockMs }
+      const request = desk.writeRequest({ type: 'delete', path: `${root}/paused`, version: -1 })
+      const steps = state.applyInSteps(stamp, request, () => {})
+      for (let step = 0; step < readAt; step += 1) steps.next()
+      // All but the last record: the state stays frozen.
+      const records = []
+      while (frozen.records < frozen.total - 1) records.push(...frozen.take(1))
+      finish(steps)
+      while (!frozen.isDone) records.push(...frozen.take(1))
+      assert.equal(digestOfState(stateFrom(records)), digest)
+      for (const worker of workers) assert.equal(desk.assigned(worker), 2)
+    }
   })
 
   it('is refused at the root, and with times that no node can have', () => {

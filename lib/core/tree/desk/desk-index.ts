@@ -2,6 +2,7 @@
  * What a desk knows of the nodes below its path. All of it follows from the tree as it is: a member that has just restored a snapshot must
  * decide as one that has seen every change.
  */
+import { ownText } from '../../../base/bytes.ts'
 import type { DataTree } from '../data-tree.ts'
 import type { TreeChange } from '../operation.ts'
 import type { ZnodeFields } from '../packed-node.ts'
@@ -107,20 +108,21 @@ export class DeskIndex {
     for (const name of this.#changed) {
       const item = items && tree.childOf(items, name)
       this.waiting.remove(name)
-      if (item !== undefined) this.#lineUp(name, item, item.numChildren > 0 ? tree.childOf(item, 'run') : undefined)
+      if (item !== undefined) this.#lineUp(ownText(name), item, tree.childOf(item, 'run'))
       if (this.#assigned.has(name)) this.#doubtful.add(name)
       yield 1
     }
     this.#changed.clear()
   }
 
-  /** The paths of the assignments that have changed, or whose jobs have, since the last call: sorted. */
-  takeDoubtful(): readonly string[] {
+  /** The assignments that have changed, or whose jobs have, since the last call: sorted. */
+  takeDoubtful(): readonly { readonly worker: string; readonly name: string }[] {
     const names = [...this.#doubtful].sort()
     this.#doubtful.clear()
-    return names.flatMap((name) =>
-      (this.#assigned.get(name) ?? []).map(({ worker }) => `${this.root}/inbox/${worker}/${name}`).sort(),
-    )
+    return names.flatMap((name) => {
+      const workers = (this.#assigned.get(name) ?? []).map(({ worker }) => worker)
+      return workers.sort().map((worker) => ({ worker, name }))
+    })
   }
 
   #lineUp(name: string, item: ZnodeFields, node?: Znode): void {

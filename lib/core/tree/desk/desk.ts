@@ -20,14 +20,16 @@ import type { EvaluationContext } from '../evaluate.ts'
 import type { ZnodeFields } from '../packed-node.ts'
 import type { Steps } from '../steps.ts'
 import type { Znode } from '../znode.ts'
-import { putNode, removeNode, writeData } from './changes.ts'
 import { DeskIndex } from './desk-index.ts'
+import { Folder } from './folder.ts'
 import { assignmentIn, runIn, textOr, toBytes, withJob } from './records.ts'
 import { errorsWith, pauseAfter, pauseAfterDeath, type RunRecord } from './run-record.ts'
 import type { WaitingJob } from './waiting-jobs.ts'
 
 /** The most jobs that an entry starts, and the most of dead workers that it gives back. */
 const jobsPerEntry = 100
+
+const takenPerStep = 32
 
 /** A worker that can take another job. */
 interface Room {
@@ -93,10 +95,11 @@ export class Desk {
     }
     this.#hasMore = !mayAct
     if (!mayAct) return
-    if ((tree.find(`${this.root}/masters`)?.numChildren ?? 0) > 0) return
-    yield* this.#bury(context)
-    yield* this.#revoke(context)
-    yield* this.#start(context)
+    const root = new Folder(context, this.root)
+    if ((root.child('masters')?.numChildren ?? 0) > 0) return
+    yield* this.#bury(context, root)
+    yield* this.#revoke(root)
+    yield* this.#start(context, root)
   }
 
   /** Also with the changes that the desk itself has made. */
@@ -106,18 +109,18 @@ export class Desk {
     for (; this.#taken < changes.length; this.#taken += 1) {
       const change = changes[this.#taken]
       if (change?.path.startsWith(start) === true) this.#index.take(change)
-      yield 1
+      if (this.#taken % takenPerStep === 0) yield takenPerStep
     }
     yield* this.#index.refresh(tree)
   }
 
   /** A process that died may have died by one of its jobs, so its death counts as a failure of each. */
-  *#bury(context: EvaluationContext): Steps<void> {
+  *#bury(context: EvaluationContext, root: Folder): Steps<void> {
     const { orphans, workers } = this.#index
     let left = jobsPerEntry
     for (const id of [...orphans].sort()) {
-      const path = `${this.root}/inbox/${id}`
-      const inbox = context.tree.find(path)
+      const inboxes = root.open('inbox')
+      const inbox = inboxes?.open(id)
       if (inbox === undefined || workers.has(id)) {
         orphans.delete(id)
         continue
@@ -126,52 +129,38 @@ export class Desk {
         this.#hasMore = true
         break
       }
-      const names = inbox.childNames().slice(0, left)
+      const names = inbox.node.childNames().slice(0, left)
       left -= names.length
       for (const name of names) {
-        this.#noteDeath(context, name, context.tree.childOf(inbox, name) as Znode)
-        removeNode(context, { path: `${path}/${name}`, node: context.tree.existing(`${path}/${name}`), parent: inbox })
+        noteDeath(root.open('items')?.open(name), name, inbox.child(name) as Znode)
+        inbox.remove(name)
         yield 2
       }
-      if (inbox.numChildren === 0) removeNode(context, { path, node: inbox })
+      if (inbox.node.numChildren === 0) inboxes?.remove(id)
       else this.#hasMore = true
     }
     yield* this.#catchUp(context)
   }
 
-  #noteDeath(context: EvaluationContext, name: string, { czxid: token, data }: Znode): void {
-    const item = context.tree.find(`${this.root}/items/${name}`)
-    // Otherwise it has been cancelled or replaced since it was started.
-    if (item === undefined || item.mzxid > token) return
-    const node = this.#runNodeOf(context, item)
-    if (node === undefined) return
-    const run = runIn(node.data)
-    const { attempt } = run
-    const failures = run.failures + 1
-    const error = `the process of worker ${textOr(assignmentIn(data)['name'], '')} ended during attempt ${attempt}`
-    const errors = errorsWith(run.errors, failures, error)
-    const pauseMs = Math.round(pauseAfterDeath(pauseAfter(failures), `${name} ${token}`))
-    this.#writeRun(context, name, item, { attempt, failures, error, errors, of: item.version, pauseMs })
-  }
-
   /** The job was cancelled, and may have been submitted again. It keeps its worker busy until its function has settled. */
-  *#revoke(context: EvaluationContext): Steps<void> {
-    for (const path of this.#index.takeDoubtful()) {
-      const node = context.tree.find(path)
-      const name = path.slice(path.lastIndexOf('/') + 1)
-      const item = context.tree.find(`${this.root}/items/${name}`)
+  *#revoke(root: Folder): Steps<void> {
+    for (const { worker, name } of this.#index.takeDoubtful()) {
+      const inbox = root.open('inbox')?.open(worker)
+      const node = inbox?.child(name)
+      const item = root.open('items')?.child(name)
       if (node === undefined || (item !== undefined && item.czxid <= node.czxid)) continue
       const record = assignmentIn(node.data)
-      if (record['revoked'] !== true) writeData(context, { path, node }, toBytes({ ...record, revoked: true }))
+      if (record['revoked'] !== true) inbox?.write(name, toBytes({ ...record, revoked: true }))
       yield 1
     }
   }
 
-  *#start(context: EvaluationContext): Steps<void> {
-    const { tree } = context
+  *#start(context: EvaluationContext, root: Folder): Steps<void> {
     const { waiting } = this.#index
-    if (!waiting.hasFree || tree.find(`${this.root}/paused`) !== undefined) return
-    const rooms = this.#rooms(context)
+    if (!waiting.hasFree || root.child('paused') !== undefined) return
+    const items = root.open('items') as Folder
+    const inboxes = root.open('inbox')
+    const rooms = this.#rooms(inboxes)
     for (let left = jobsPerEntry; rooms.first !== undefined && waiting.hasFree; left -= 1) {
       if (left === 0) {
         this.#hasMore = true
@@ -179,7 +168,8 @@ export class Desk {
       }
       const job = waiting.take(this.#turn) as WaitingJob
       const { worker, jobs } = rooms.pop() as Room
-      this.#assign(context, job, worker, jobsPerEntry - left)
+      // Looked up in the step that changes them: a frozen state may have been read on since the one before.
+      this.#assign(items.open(job.name) as Folder, inboxes?.open(worker) as Folder, job, worker, jobsPerEntry - left)
       this.#turn = job.group
       // What it has changed need not be looked at.
       this.#index.start(worker, job.name, job.group)
@@ -193,12 +183,10 @@ export class Desk {
     return this.#index.workers.get(worker)?.capacity ?? 0
   }
 
-  #rooms({ tree }: EvaluationContext): Heap<Room> {
+  #rooms(inboxes: Folder | undefined): Heap<Room> {
     const rooms = new Heap(isRoomier)
-    const inboxes = tree.find(`${this.root}/inbox`)
-    if (inboxes === undefined) return rooms
     for (const [worker, { isDraining, capacity }] of this.#index.workers) {
-      const inbox = tree.childOf(inboxes, worker)
+      const inbox = inboxes?.child(worker)
       // An operator may have deleted it, or made one that can have no children.
       const jobs = inbox === undefined || inbox.mode === 'ephemeral' ? capacity : inbox.numChildren
       if (!isDraining && jobs < capacity) rooms.push({ worker, jobs })
@@ -207,33 +195,32 @@ export class Desk {
   }
 
   /** `place`: in the order of the jobs that this entry starts. Their assignments are equally old. */
-  #assign(context: EvaluationContext, { name, group }: WaitingJob, worker: string, place: number): void {
-    const item = context.tree.existing(`${this.root}/items/${name}`)
-    const inbox = context.tree.existing(`${this.root}/inbox/${worker}`)
-    const { version, czxid } = item
-    const node = this.#runNodeOf(context, item)
+  #assign(item: Folder, inbox: Folder, { name, group }: WaitingJob, worker: string, place: number): void {
+    const { version, czxid, acl, data } = item.node
+    const node = item.child('run')
     const run = node && runIn(node.data)
     const last = run?.of === version ? run : undefined
     const { failures = 0, error, errors } = last ?? {}
     const attempt = (last?.attempt ?? 0) + 1
     const { name: by, takesJobs = false } = this.#index.workers.get(worker) ?? {}
-    this.#writeRun(context, name, item, { attempt, failures, error, errors, of: version, worker, by })
+    item.write('run', toBytes({ attempt, failures, error, errors, of: version, worker, by } satisfies RunRecord))
     const [ownGroup, job] = [group === '' ? undefined : group, `${czxid}`]
     const assignment = toBytes({ attempt, failures, error, name: by, group: ownGroup, place, job, of: version })
-    const path = `${this.root}/inbox/${worker}/${name}`
-    const data = takesJobs && areSame(item.acl, inbox.acl) ? withJob(assignment, item.data) : assignment
-    // Not the ACL of the job: its worker may be permitted less, and has to hear of it all the same.
-    putNode(context, { path, parent: inbox }, data, inbox.acl)
+    // It has the ACL of the inbox, not that of the job: its worker may be permitted less, and has to hear of it all the same.
+    inbox.put(name, takesJobs && areSame(acl, inbox.node.acl) ? withJob(assignment, data) : assignment)
   }
+}
 
-  #runNodeOf({ tree }: EvaluationContext, item: Znode): Znode | undefined {
-    return item.numChildren === 0 ? undefined : tree.childOf(item, 'run')
-  }
-
-  #writeRun(context: EvaluationContext, name: string, item: Znode, record: RunRecord): void {
-    const path = `${this.root}/items/${name}/run`
-    const node = this.#runNodeOf(context, item)
-    if (node === undefined) putNode(context, { path, parent: item }, toBytes(record), item.acl)
-    else writeData(context, { path, node }, toBytes(record))
-  }
+function noteDeath(item: Folder | undefined, name: string, { czxid: token, data }: Znode): void {
+  // Otherwise it has been cancelled or replaced since it was started.
+  if (item === undefined || item.node.mzxid > token) return
+  const node = item.child('run')
+  if (node === undefined) return
+  const run = runIn(node.data)
+  const { attempt } = run
+  const failures = run.failures + 1
+  const error = `the process of worker ${textOr(assignmentIn(data)['name'], '')} ended during attempt ${attempt}`
+  const errors = errorsWith(run.errors, failures, error)
+  const pauseMs = Math.round(pauseAfterDeath(pauseAfter(failures), `${name} ${token}`))
+  item.write('run', toBytes({ attempt, failures, error, errors, of: item.node.version, pauseMs } satisfies RunRecord))
 }

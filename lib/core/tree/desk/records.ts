@@ -2,7 +2,7 @@
  * How the state machine reads what applications and their workers have written below the path of jobs. A record is a line of JSON, and a
  * value may follow it. Whatever is no record reads as an empty one: every member decides by it alike.
  */
-import { latin1At, valueOfText } from '../../../base/bytes.ts'
+import { latin1At, roomFor, valueOfText } from '../../../base/bytes.ts'
 import { dataBytesMax } from '../request-limits.ts'
 import { errorsIn, type RunRecord } from './run-record.ts'
 
@@ -60,7 +60,7 @@ export function withValueOf(data: Uint8Array | undefined, record: object): Uint8
 
 /** A line, and what follows it. */
 export function withBehind(line: Uint8Array, rest: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(line.length + 1 + rest.length)
+  const bytes = roomFor(line.length + 1 + rest.length)
   bytes.set(line)
   bytes[line.length] = lineEnd
   bytes.set(rest, line.length + 1)

@@ -2,8 +2,7 @@
 import type { DecisionAnswer, DecisionRequest } from '../decisions.ts'
 import type { EvaluationContext } from '../evaluate.ts'
 import { dataBytesMax } from '../request-limits.ts'
-import type { Znode } from '../znode.ts'
-import { putNode, removeNode, writeData } from './changes.ts'
+import { Folder } from './folder.ts'
 import { recordIn, withValueOf } from './records.ts'
 import { earlierName } from './run-record.ts'
 
@@ -22,11 +21,18 @@ const failedKeptMs = 604_800_000
 /** The jobs of a name, while an entry changes them. */
 export class JobsFolder {
   readonly #context: EvaluationContext
-  readonly #root: string
+  readonly #path: string
+  readonly #root: Folder
+  /** The folders below it that this entry has found or made. */
+  readonly #folders = new Map<string, Folder>()
+  /** Of the worker whose jobs end. */
+  readonly #inbox: Folder | undefined
 
-  constructor(context: EvaluationContext, root: string) {
+  constructor(context: EvaluationContext, path: string, worker: string) {
     this.#context = context
-    this.#root = root
+    this.#path = path
+    this.#root = new Folder(context, path)
+    this.#inbox = this.#root.open('inbox')?.open(worker)
   }
 
   /**
@@ -37,24 +43,21 @@ export class JobsFolder {
    * - `quota`: a hard quota leaves no room for it.
    */
   add({ name, data, replaces, keptMs }: Submission): DecisionAnswer<'jobs'>['added'][number] {
-    const { tree, stamp } = this.#context
-    const path = `${this.#root}/items/${name}`
-    const other = tree.find(path)
+    const other = this.#find('items')?.child(name)
     if (other !== undefined && replaces) {
       if (this.#exceedsQuota([], data.length - other.dataLength)) return { czxid: 0n, outcome: 'quota' }
-      writeData(this.#context, { path, node: other }, data)
+      this.#folder('items').write(name, data)
     }
     if (other !== undefined) return { czxid: other.czxid, outcome: replaces ? 'replaced' : 'known' }
     // What is past its time is gone before an entry is evaluated.
-    const isTaken = keptMs > 0 && tree.find(`${this.#root}/taken/${name}`) !== undefined
+    const isTaken = keptMs > 0 && this.#find('taken')?.child(name) !== undefined
     if (isTaken) return { czxid: 0n, outcome: 'known' }
     if (this.#exceedsQuota(keptMs > 0 ? ['items', 'taken'] : ['items'], data.length))
       return { czxid: 0n, outcome: 'quota' }
     const items = this.#folder('items')
-    if (items.numChildren >= jobsMax) return { czxid: 0n, outcome: 'full' }
+    if (items.node.numChildren >= jobsMax) return { czxid: 0n, outcome: 'full' }
     if (keptMs > 0) this.#keep('taken', name, undefined, keptMs)
-    putNode(this.#context, { path, parent: items }, data, items.acl)
-    return { czxid: stamp.zxid, outcome: 'new' }
+    return { czxid: items.put(name, data).czxid, outcome: 'new' }
   }
 
   /**
@@ -64,30 +67,22 @@ export class JobsFolder {
    * A result counts as long as the job has not changed since its start, also if its worker was taken for dead, and another one has begun.
    * Everything else counts only for the assignment with this token.
    */
-  end(worker: string, { name, token, outcome, data, keptMs }: End): boolean {
-    const { tree } = this.#context
-    const path = `${this.#root}/items/${name}`
-    const items = tree.find(`${this.#root}/items`)
-    const item = items && tree.childOf(items, name)
-    const inbox = tree.find(`${this.#root}/inbox/${worker}`)
-    const assignment = inbox && tree.childOf(inbox, name)
+  end({ name, token, outcome, data, keptMs }: End): boolean {
+    const items = this.#find('items')
+    const item = items?.open(name)
+    const assignment = this.#inbox?.child(name)
     const isAssigned = assignment?.czxid === token
-    const counts = item !== undefined && item.mzxid <= token && (isAssigned || outcome === 'done')
-    if (isAssigned) {
-      const place = `${this.#root}/inbox/${worker}/${name}`
-      removeNode(this.#context, { path: place, node: assignment, parent: inbox })
-    }
-    if (!counts) return false
+    if (isAssigned) this.#inbox?.remove(name, assignment)
+    if (item === undefined || item.node.mzxid > token || (!isAssigned && outcome !== 'done')) return false
     if (outcome === 'back') return true
-    const run = tree.childOf(item, 'run')
     if (outcome === 'again') {
-      if (run !== undefined) writeData(this.#context, { path: `${path}/run`, node: run }, data)
+      if (item.child('run') !== undefined) item.write('run', data)
       return true
     }
-    if (run !== undefined) removeNode(this.#context, { path: `${path}/run`, node: run, parent: item })
-    removeNode(this.#context, { path, node: item, parent: items })
+    item.remove('run')
+    items?.remove(name, item.node)
     if (outcome === 'done') this.#keep('ended', name, data, keptMs)
-    else this.#keep('failed', name, failedJob(item.data, data), failedKeptMs)
+    else this.#keep('failed', name, failedJob(item.node.data, data), failedKeptMs)
     return true
   }
 
@@ -95,38 +90,41 @@ export class JobsFolder {
   #exceedsQuota(folders: readonly string[], bytes: number): boolean {
     const { tree } = this.#context
     if (!tree.hasQuotas) return false
-    const missing = folders.filter((folder) => tree.find(`${this.#root}/${folder}`) === undefined)
-    const count = folders.length + missing.length
-    return tree.quotasOf(`${this.#root}/items`).some((quota) => quota.refuses({ count, bytes }))
+    const count = folders.length + folders.filter((folder) => this.#find(folder) === undefined).length
+    return tree.quotasOf(`${this.#path}/items`).some((quota) => quota.refuses({ count, bytes }))
   }
 
   /** An earlier job of this name may have left something there. Those who wait for its outcome still find that. */
   #keep(folder: string, name: string, data: Uint8Array | undefined, ttlMs: number): void {
-    const { tree, stamp } = this.#context
     const parent = this.#folder(folder)
-    const path = `${this.#root}/${folder}/${name}`
-    const node = tree.find(path)
+    const node = parent.child(name)
     if (node !== undefined) {
       const { data: earlier } = node
-      const leftMs = Math.min(node.ttlMs - (stamp.clockMs - node.touchedClockMs), earlierKeptMs)
-      removeNode(this.#context, { path, node })
+      const leftMs = Math.min(node.ttlMs - (this.#context.stamp.clockMs - node.touchedClockMs), earlierKeptMs)
+      parent.remove(name, node)
       const czxid = czxidIn(earlier)
       if (czxid !== undefined && leftMs > 0) this.#keep('ended', earlierName(name, czxid), earlier, leftMs)
     }
-    if (ttlMs > 0) putNode(this.#context, { path, parent }, data, parent.acl, { mode: 'persistent-ttl', ttlMs })
+    if (ttlMs > 0) parent.put(name, data, { mode: 'persistent-ttl', ttlMs })
+  }
+
+  #find(name: string): Folder | undefined {
+    const known = this.#folders.get(name)
+    if (known !== undefined) return known
+    const found = this.#root.open(name)
+    if (found !== undefined) this.#folders.set(name, found)
+    return found
   }
 
   /** Empty folders come and go. */
-  #folder(name: string): Znode {
-    const { tree } = this.#context
-    const path = `${this.#root}/${name}`
-    const found = tree.find(path)
+  #folder(name: string): Folder {
+    const found = this.#find(name)
+    if (found !== undefined && found.node.mode !== 'ephemeral') return found
     // Another program has made it, and it can have no children.
-    if (found?.mode === 'ephemeral') removeNode(this.#context, { path, node: found })
-    else if (found !== undefined) return found
-    const parent = tree.existing(this.#root)
-    putNode(this.#context, { path, parent }, undefined, parent.acl, { mode: 'container' })
-    return tree.existing(path)
+    this.#root.remove(name)
+    this.#folders.delete(name)
+    this.#root.put(name, undefined, { mode: 'container' })
+    return this.#find(name) as Folder
   }
 }
 
