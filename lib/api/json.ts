@@ -24,7 +24,8 @@ function isPlainJson(value: unknown, depth: number): boolean {
     return true
   }
   if (!isPlain(value)) return false
-  return Object.keys(value).every((key) => value[key] === undefined || isPlainJson(value[key], depth - 1))
+  for (const key in value) if (value[key] !== undefined && !isPlainJson(value[key], depth - 1)) return false
+  return true
 }
 
 function stringifyCarefully(root: unknown): string {

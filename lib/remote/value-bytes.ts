@@ -16,6 +16,8 @@ const tags = { positive: 2, negative: 3, units: 31 } as const
 const depthMax = 64
 /** Shorter texts are written and read here: a call of the host is slower. */
 const shortText = 48
+/** To write by the host takes longer still, since it makes an array. Paths are mostly shorter. */
+const shortWrittenText = 200
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -143,7 +145,7 @@ function writeBigint(value: bigint): void {
 }
 
 function writeText(value: string): void {
-  if (value.length < shortText && writeAscii(value)) return
+  if (value.length < shortWrittenText && writeAscii(value)) return
   if (!value.isWellFormed()) {
     writeHead(major.tag, tags.units)
     writeHead(major.bytes, value.length * 2)
