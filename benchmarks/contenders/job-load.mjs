@@ -13,16 +13,22 @@ const capacity = 50
 /** A process submits no more jobs than this ahead of those that it has done. */
 const aheadMax = 300
 
-/** Each returns the same calls. */
+function oncePerName(make) {
+  const made = new Map()
+  return (name) => made.get(name) ?? made.set(name, make(name)).get(name)
+}
+
+/** Each returns the same calls. A result is kept for a minute, or as briefly as the library allows. */
 const systems = {
   async embedded({ options, folder }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
     const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
     const storage = folder === undefined ? {} : { storage: new FileStorage(folder) }
     const coord = await joinEnsemble({ ...options, ...storage, valueEncoding: 'json', requestTimeoutMs: 60_000 })
+    const jobsOf = oncePerName((name) => coord.jobs(name))
     return {
-      submit: (name, value) => coord.jobs(name).submit(value),
-      work: (name, run) => coord.jobs(name).work(run, { capacity }),
+      submit: (name, value, keepsResult) => jobsOf(name).submit(value, keepsResult ? undefined : { keptMs: 1 }),
+      work: (name, run) => jobsOf(name).work(run, { capacity }),
       limiter(name, limit, perMs) {
         const limiter = coord.rateLimit(name, { limit, perMs })
         return (key) => limiter.tryTake(key)
@@ -38,13 +44,10 @@ const systems = {
     const connection = { host: '127.0.0.1', port, maxRetriesPerRequest: null }
     const storeClient = new Redis(connection)
     await storeClient.ping()
-    const queues = new Map()
+    const queueOf = oncePerName((name) => new Queue(name, { connection }))
     return {
-      submit(name, value) {
-        const queue = queues.get(name) ?? new Queue(name, { connection })
-        queues.set(name, queue)
-        return queue.add('job', value, { removeOnComplete: true })
-      },
+      submit: (name, value, keepsResult) =>
+        queueOf(name).add('job', value, { removeOnComplete: keepsResult ? { age: 60 } : true }),
       work: (name, run) =>
         new Worker(name, ({ data }) => run(data), { connection, concurrency: capacity }).waitUntilReady(),
       limiter(keyPrefix, points, perMs) {
@@ -65,8 +68,8 @@ let done = 0
 /** Lanes that have submitted enough wait until jobs are done here. Timers of their own would cost more than the jobs. */
 const room = {
   waiting: [],
-  ring() {
-    for (const resolve of this.waiting.splice(0)) resolve()
+  ring(count = this.waiting.length) {
+    for (const resolve of this.waiting.splice(0, count)) resolve()
   },
   next() {
     return new Promise((resolve) => this.waiting.push(resolve))
@@ -88,7 +91,7 @@ serveCommands({
       const now = sharedClockMs()
       starts.push({ name, at: now, afterMs: now - at })
       done += 1
-      room.ring()
+      room.ring(1)
       return holds ? new Promise(() => {}) : Promise.resolve()
     })
     return began
@@ -102,15 +105,18 @@ serveCommands({
   },
 
   /** Submits and does jobs, in all processes at the same time. The count is of those that were done here. */
-  async useJobs({ name, outstanding, seconds }) {
+  async useJobs({ name, outstanding, seconds, keepsResults }) {
     const before = done
     let submitted = 0
-    setTimeout(() => room.ring(), seconds * 1000)
-    const end = performance.now() + seconds * 1000
+    let isOver = false
+    setTimeout(() => {
+      isOver = true
+      room.ring()
+    }, seconds * 1000)
     const sample = await inLanes(outstanding, seconds, async () => {
-      while (submitted - (done - before) > aheadMax && performance.now() < end) await room.next()
+      while (submitted - (done - before) > aheadMax && !isOver) await room.next()
       submitted += 1
-      await system.submit(name, { at: sharedClockMs() })
+      await system.submit(name, { at: sharedClockMs() }, keepsResults)
     })
     starts = []
     return { ...sample, count: done - before, latenciesMs: [] }

@@ -194,8 +194,17 @@ async function measure(settings: Settings): Promise<readonly Row[]> {
       perform: () => fleet.askAll(command, { ...message, seconds }),
     }))
   for (const fleet of fleets) for (const process of fleet.processes) await process.ask('work', { name: 'mails' })
-  const jobs = performers('useJobs', { name: 'mails', outstanding: 100 })
-  rows.push(...(await inTurn('jobs: submitted and done, in three processes', jobs, settings)))
+  for (const [results, keepsResults] of [
+    ['no results are kept', false],
+    ['results are kept for a minute', true],
+  ] as const) {
+    const load = { name: 'mails', outstanding: 100, keepsResults }
+    for (const fleet of fleets) {
+      progress(`jobs: ${fleet.name}, warm-up`)
+      await fleet.askAll('useJobs', { ...load, seconds: settings.warmUpSeconds })
+    }
+    rows.push(...(await inTurn(`jobs: submitted and done; ${results}`, performers('useJobs', load), settings)))
+  }
   for (const [setting, message] of [
     ['rate limit: 1,000 keys, all uses granted', { name: 'many', limit: 1e9, perMs: 60_000, keys: 1_000 }],
     ['rate limit: one key, most uses refused', { name: 'one', limit: 100, perMs: 1_000, keys: 1 }],
