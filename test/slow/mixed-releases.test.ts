@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { run } from '../../adapters/cli/run.ts'
 import { connect } from '../../adapters/clients/client.ts'
 import { serveClients } from '../../adapters/clients/index.ts'
@@ -19,7 +20,7 @@ import {
   runReleased,
 } from '../released/build.ts'
 import { exchangesOf } from '../released/exchanges.ts'
-import { founders, until } from '../sockets/fixture.ts'
+import { founders, until, World } from '../sockets/fixture.ts'
 
 type Command = (words: readonly string[], environment: NodeJS.ProcessEnv) => Promise<Output>
 
@@ -137,28 +138,63 @@ describe('processes of the last release and of this one', () => {
   }
 })
 
-it('processes of the last release and of this one do 50,000 jobs, each once, whichever assigns them', async () => {
+it('50,000 stored jobs are done while their ensemble is upgraded member by member, none twice at a time', async () => {
   const count = 50_000
-  await using ensemble = await ensembleOf([await released(last), current])
-  const runs = new Map<unknown, number>()
-  const work = (coord: Coord<unknown>): Promise<Worker<unknown>> =>
-    coord.jobs('many').work((value) => void runs.set(value, (runs.get(value) ?? 0) + 1), { capacity: 100 })
-  const submit = (coord: Coord<unknown>, from: number): Promise<unknown> =>
-    Promise.all(Array.from({ length: count / 2 }, (_, index) => coord.jobs('many').submit(from + index)))
-  await Promise.all(ensemble.coords.map((coord, index) => submit(coord, (index * count) / 2)))
-  const [old, fresh] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
-  let assigning = await work(old)
-  // Each time, the one that assigns jobs gives that to the other release.
-  for (const [turn, next] of [fresh, old, fresh].entries()) {
-    const other = await work(next)
-    await until('a part is done', () => runs.size >= (count * (turn + 1)) / 4, timeoutMs)
-    await assigning.close()
-    assigning = other
+  const earlier = await releasedWithClients(last)
+  await using world = new World()
+  const [folder, options] = [world.folder(), founders(await freePorts(3))]
+  const start = ({ joinEnsemble, FileStorage }: Release, index: number): Promise<Coord<unknown>> => {
+    const storage = new FileStorage(join(folder, `${index}`))
+    return joinEnsemble({ ...options[index], storage, valueEncoding: 'json', requestTimeoutMs: timeoutMs })
   }
-  await until('all are done', () => runs.size === count, timeoutMs)
-  await assigning.close()
-  assert.deepEqual(
-    [...runs].filter(([, times]) => times !== 1),
-    [],
-  )
+  const [running, done, doubled] = [new Set<unknown>(), new Set<unknown>(), new Set<unknown>()]
+  /** Workers hold their jobs between two steps: so each step finds jobs that run, and jobs that wait. */
+  let allowed = 0
+  const work = (client: Pick<Coord<unknown>, 'jobs'>): Promise<Worker<unknown>> =>
+    client.jobs('many').work(
+      async (value, run) => {
+        if (running.has(value)) doubled.add(value)
+        running.add(value)
+        while (done.size >= allowed && run.held) await sleep(20)
+        if (run.held) done.add(value)
+        running.delete(value)
+      },
+      { capacity: 100 },
+    )
+  const goOn = async (more: number): Promise<void> => {
+    allowed = Math.min(count, done.size + more)
+    await until(`${allowed} jobs are done`, () => done.size >= allowed, timeoutMs)
+  }
+  const coords = await Promise.all([0, 1, 2].map((index) => start(earlier, index)))
+  try {
+    const jobs = (coords[0] as Coord<unknown>).jobs('many')
+    for (let from = 0; from < count; from += 1000)
+      await Promise.all(Array.from({ length: 1000 }, (_, index) => jobs.submit(from + index)))
+    await Promise.all(coords.map(work))
+    for (const [index, coord] of coords.entries()) {
+      await goOn(5000)
+      await coord.close({ timeoutMs: 1000 })
+      coords[index] = await start(current, index)
+      await work(coords[index])
+    }
+    await goOn(5000)
+    const upgraded = coords[0] as Coord<unknown>
+    const hasMaster = async (): Promise<boolean> =>
+      ((await upgraded.exists('/jobs/many/masters'))?.numChildren ?? 0) > 0
+    await until('the state machine gives out the jobs', async () => !(await hasMaster()), timeoutMs)
+    await goOn(5000)
+    {
+      // A client of the last release works as their master, until it leaves.
+      await using server = await serveClients(upgraded, { port: 0 })
+      await using client = await earlier.connect(server.address, { valueEncoding: 'json' })
+      const worker = await work(client)
+      await until('the client is master', () => worker.isMaster, timeoutMs)
+      await goOn(5000)
+    }
+    await goOn(count)
+    assert.deepEqual([...doubled], [])
+  } finally {
+    allowed = Number.POSITIVE_INFINITY
+    await Promise.all(coords.map((coord) => coord.close()))
+  }
 }).timeout(5 * timeoutMs)
