@@ -195,6 +195,18 @@ describe('jobs in trouble', () => {
     assert.equal((await ensemble.until(mails.counts())).waiting, 250)
   })
 
+  it('write nothing if all were aborted before their turn', async () => {
+    await using ensemble = await open(1)
+    const [coord] = ensemble.coords
+    const aborting = new AbortController()
+    const aborted = coord.jobs('mails').submit(1, { signal: aborting.signal })
+    aborting.abort()
+    await assert.rejects(aborted, { name: 'AbortError' })
+    await ensemble.advance(100)
+    assert.equal(await ensemble.until(coord.exists('/jobs')), undefined)
+    assert.equal((await ensemble.until(coord.jobs('mails').submit(2))).isNew, true)
+  })
+
   it('begin also if their worker was too slow to hear of them, and only once', async () => {
     await using ensemble = await open(1)
     const [a] = ensemble.coords
