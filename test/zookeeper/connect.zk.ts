@@ -149,6 +149,17 @@ describe('our client over Apache ZooKeeper', function () {
     await one.delete('/mine')
   })
 
+  it('runs jobs and rate limits, though its servers decide neither', async () => {
+    const [one, two] = [await client(), await client()]
+    const worker = await two.jobs<string, string>('mails').work((value) => value.toUpperCase())
+    assert.equal(await (await one.jobs<string, string>('mails').submit('mail')).result(), 'MAIL')
+    assert.equal(worker.isMaster, true)
+    const taken = []
+    for (const each of [one, two, one])
+      taken.push(await each.rateLimit('api', { limit: 2, perMs: 600_000 }).tryTake('ada'))
+    assert.deepEqual(taken, [true, true, false])
+  })
+
   it('runs recipes: counters, queues, barriers, live configuration, groups', async () => {
     const all = [await client(), await client(), await client()]
     const [one, two] = all as [Client<string>, Client<string>, Client<string>]
