@@ -6,13 +6,6 @@ export function atMost(clock: Clock, ms: number | undefined, waited: Promise<unk
   if (ms === undefined) return waited
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(ms, () => resolve(undefined))
-    const settle = (act: () => void): void => {
-      timer.cancel()
-      act()
-    }
-    waited.then(
-      (value) => settle(() => resolve(value)),
-      (error: unknown) => settle(() => reject(error)),
-    )
+    waited.then(resolve, reject).finally(() => timer.cancel())
   })
 }

@@ -129,15 +129,6 @@ function requireSignal(signal: unknown): void {
   if (signal !== undefined && !(signal instanceof AbortSignal)) throw new TypeError('signal must be an AbortSignal')
 }
 
-/** Checks the arguments of a call that writes or reads a snapshot file. */
-export function checkSnapshotOptions(call: string, file: unknown, options: unknown): void {
-  if (typeof file !== 'string' || file === '')
-    throw new TypeError(`file must be the path of a snapshot file, not ${textOf(file)}`)
-  checkOptions(call, options, ['signal', 'onProgress'])
-  const onProgress = isObject(options) ? options['onProgress'] : undefined
-  if (onProgress !== undefined && typeof onProgress !== 'function') throw new TypeError('onProgress must be a function')
-}
-
 /** Checks the form of an ACL: entries with permissions in the letters `cdrwa`. The tree checks whether it is valid. */
 export function checkAcl(acl: unknown): void {
   if (!Array.isArray(acl)) throw new TypeError('acl must be an array of { scheme, id, permissions }')

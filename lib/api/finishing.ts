@@ -5,6 +5,7 @@
 
 import { abortNow, onAbort } from '../base/aborts.ts'
 import type { Clock } from '../ports/clock.ts'
+import { whenAborted } from './waiting.ts'
 
 /** The time that functions get. */
 export interface TimeToFinish {
@@ -104,11 +105,7 @@ function isWorker(handle: AsyncDisposable): handle is Working {
 /** Resolves when the promise has settled, at the latest when the signal aborts. */
 export function untilLimit(waited: Promise<unknown> | undefined, limit: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    if (limit.aborted) {
-      resolve()
-      return
-    }
-    const release = onAbort(limit, resolve)
+    const release = whenAborted(limit, resolve)
     const end = (): void => {
       release()
       resolve()

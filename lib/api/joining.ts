@@ -1,9 +1,9 @@
 /** The wait for a coord or client until a quorum serves it: with a time limit, an abort by the caller, and failures that end it early. */
 
-import { onAbort } from '../base/aborts.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { CloseOptions } from './closing.ts'
-import { abortError, aborted } from './results.ts'
+import { abortError } from './results.ts'
+import { untilAborted, whenAborted } from './waiting.ts'
 
 export interface JoiningLimits {
   readonly clock: Clock
@@ -30,19 +30,17 @@ export class Joining {
     joined: (cut: AbortSignal) => Promise<void>,
   ): Promise<void> {
     const cut = this.#cut.signal
-    const onAborted = (): void => this.fail(abortError(signal as AbortSignal))
-    if (signal?.aborted === true) onAborted()
-    const release = signal?.aborted === false ? onAbort(signal, onAborted) : undefined
+    const release = whenAborted(signal, () => this.fail(abortError(signal as AbortSignal)))
     const timer = clock.setTimer(timeoutMs, () => this.fail(late()))
     try {
       if (cut.aborted) throw this.#failure
-      await Promise.race([joined(cut), aborted(cut)])
+      await untilAborted(joined(cut), cut)
     } catch (error) {
       await coord.close({ timeoutMs: 0 })
       throw this.#failure ?? error
     } finally {
       timer.cancel()
-      release?.()
+      release()
     }
   }
 }

@@ -3,7 +3,6 @@
 import { CoordError } from '../base/errors.ts'
 import type { Stat } from '../core/tree/stat.ts'
 import type { CallResult } from '../ports/session-link.ts'
-import { traced } from './traced.ts'
 
 /** What a node is, beside its stat. */
 export interface NodeModeInfo {
@@ -87,21 +86,9 @@ export function statView(stat: Stat): Stat {
   return new StatView(stat)
 }
 
-/** What a call rejects with that may have been aborted in the middle. */
-export function abortedOr(error: unknown, signal: AbortSignal | undefined): unknown {
-  return signal?.aborted === true ? abortError(signal) : traced(error)
-}
-
 /** An error of the kind that Node's own APIs reject with when a signal aborts. */
 export function abortError(signal: AbortSignal): Error {
   const error = new Error('The operation was aborted', { cause: signal.reason })
   error.name = 'AbortError'
   return Object.assign(error, { code: 'ABORT_ERR' })
-}
-
-/** Rejects when the signal aborts, and never resolves. */
-export function aborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_resolve, reject) => {
-    signal.addEventListener('abort', () => reject(abortError(signal)), { once: true })
-  })
 }

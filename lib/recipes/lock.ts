@@ -9,15 +9,13 @@
  */
 
 import { checkOptions, namesOf, requireFlag, textOf } from '../api/checks.ts'
-import { abortError } from '../api/results.ts'
-import { abortNow } from '../base/aborts.ts'
+import { withDeadline } from '../api/waiting.ts'
 import { exclusive, type LineKind, shared } from './contenders.ts'
 import { type HandleOptions, isOver, overError, type RecipeContext } from './context.ts'
 import { heldAtOnce, Lock } from './held.ts'
 import { standInLine, tryLine } from './line.ts'
 import { timeoutError, waitForHolders } from './obstacles.ts'
 import { absolutePath } from './paths.ts'
-import { follow } from './waiting.ts'
 
 export interface LockOptions extends HandleOptions {
   /** How long to wait for the lock; then COORD_TIMEOUT. 0: get it only if it is free now. Default: for ever. */
@@ -191,18 +189,6 @@ async function bounded<T>(
   if (typeof timeoutMs !== 'number') throw new TypeError(`timeoutMs must be milliseconds, not ${textOf(timeoutMs)}`)
   if (!Number.isFinite(timeoutMs) || timeoutMs < 0)
     throw new RangeError(`timeoutMs must be 0 or more, not ${timeoutMs}: leave it out to wait for ever`)
-  const ending = new AbortController()
-  const timer = context.clock.setTimer(timeoutMs, () => abortNow(ending))
-  // Not `AbortSignal.any`: a caller's signal may live as long as the process, and would keep memory for each call.
-  const release = follow(signal, ending)
-  try {
-    return await run(ending.signal)
-  } catch (error) {
-    if (signal?.aborted === true) throw abortError(signal)
-    if (ending.signal.aborted) throw await timeoutError(context, path(), timeoutMs)
-    throw error
-  } finally {
-    timer.cancel()
-    release()
-  }
+  const { clock } = context
+  return await withDeadline({ clock, timeoutMs, signal, late: () => timeoutError(context, path(), timeoutMs) }, run)
 }

@@ -1,0 +1,27 @@
+/** What `exportSnapshot` and `verifySnapshot` have in common: their arguments, and how they end. */
+import { checkOptions, textOf } from '../api/checks.ts'
+import { asListener } from '../api/emit.ts'
+import { withJson } from '../api/results.ts'
+import { traced } from '../api/traced.ts'
+import { throwIfAborted } from '../api/waiting.ts'
+import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
+
+export async function snapshotCall(
+  call: string,
+  file: string,
+  options: SnapshotFileOptions,
+  perform: (file: string, options: SnapshotFileOptions) => Promise<SnapshotInfo>,
+): Promise<SnapshotInfo> {
+  if (typeof file !== 'string' || file === '')
+    throw new TypeError(`file must be the path of a snapshot file, not ${textOf(file)}`)
+  checkOptions(call, options, ['signal', 'onProgress'])
+  const { signal, onProgress } = options
+  if (onProgress !== undefined && typeof onProgress !== 'function') throw new TypeError('onProgress must be a function')
+  throwIfAborted(signal)
+  try {
+    return withJson(await perform(file, { signal, onProgress: asListener(onProgress) }))
+  } catch (error) {
+    throwIfAborted(signal)
+    throw traced(error)
+  }
+}
