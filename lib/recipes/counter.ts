@@ -17,7 +17,7 @@ import {
 } from './context.ts'
 import { type NumberReading, readNumber } from './number-node.ts'
 import { absolutePath } from './paths.ts'
-import { sharedBy } from './shared.ts'
+import { Shared } from './shared.ts'
 import { Limiter, throwIfAborted } from './waiting.ts'
 
 /** The longest pause before a change is tried again. */
@@ -27,7 +27,7 @@ const pauseMsMax = 500
  * All changes of a session to one path follow each other, also those of several `Counter` objects: made at once, each would make all others
  * try again.
  */
-const lineOf = sharedBy<RecipeSession, Limiter>()
+const lines = new Shared<RecipeSession, Limiter>()
 
 export interface CounterGetOptions extends HandleOptions {
   /** Default `'session'`: a local read, which may be a little old. */
@@ -77,9 +77,9 @@ export class Counter {
 
   /** Changes the value as `step` says, and tries again if another process was first. `step` returns undefined to change nothing. */
   #change(step: (value: number) => number | undefined, options: HandleOptions): Promise<number> {
-    const line = lineOf(openSession(this.#context), this.#path, (forget) => new Limiter(1, forget))
     // If the signal aborts while the change waits for its turn, nothing is changed.
-    return inTurn(this.#context, line, () => this.#changeNow(step, options), options.signal)
+    const change = (line: Limiter) => inTurn(this.#context, line, () => this.#changeNow(step, options), options.signal)
+    return lines.use(openSession(this.#context), this.#path, () => new Limiter(1), change)
   }
 
   async #changeNow(step: (value: number) => number | undefined, { signal }: HandleOptions): Promise<number> {

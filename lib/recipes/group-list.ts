@@ -7,7 +7,6 @@ import { decodeValue } from '../api/values.ts'
 import type { RecipeContext } from './context.ts'
 import { Mirror, type MirrorChange, type MirrorNode } from './mirror.ts'
 import { nameOf } from './paths.ts'
-import { sharedBy } from './shared.ts'
 
 /** One member of a group. */
 export interface GroupMember<V> {
@@ -39,27 +38,15 @@ type Tell<V> = (state: GroupState<V>, changes: readonly GroupChange<V>[]) => voi
 /** The id of a member, with its label and a tilde in front if it has one. Nodes with other names are not members. */
 const memberName = /^(?:[^~]*~)?[\da-f]{32}$/
 
-/** The lists in use, by client or session, and path. */
-const listOf = sharedBy<object, GroupList<unknown>>()
-
 export class GroupList<V> {
   readonly #context: RecipeContext<V>
   readonly #mirror: Mirror
-  readonly #onEmpty: () => void
   readonly #views = new Set<Tell<V>>()
   readonly #members = new Map<string, GroupMember<V>>()
   #state: GroupState<V> = { members: [], zxid: 0n }
 
-  /** The list of the group at this path. Each view enters it, and leaves it at its end. */
-  static of<V>(context: RecipeContext<V>, path: string): GroupList<V> {
-    const make = (forget: () => void) => new GroupList(context, path, forget) as GroupList<unknown>
-    // All contexts of an owner have its codec.
-    return listOf(context.owner, path, make) as GroupList<V>
-  }
-
-  constructor(context: RecipeContext<V>, path: string, onEmpty: () => void) {
+  constructor(context: RecipeContext<V>, path: string) {
     this.#context = context
-    this.#onEmpty = onEmpty
     this.#mirror = new Mirror(context, { path, depth: 1, onChange: (changes) => this.#onChange(changes) })
   }
 
@@ -77,9 +64,8 @@ export class GroupList<V> {
   enter(tell: Tell<V>): () => void {
     this.#views.add(tell)
     return () => {
-      if (!this.#views.delete(tell) || this.#views.size > 0) return
-      this.#mirror.close()
-      this.#onEmpty()
+      this.#views.delete(tell)
+      if (this.#views.size === 0) this.#mirror.close()
     }
   }
 

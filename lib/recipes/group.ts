@@ -10,6 +10,7 @@ import { beginLasting, type HandleOptions, handleOptions, type RecipeContext } f
 import { type GroupChange, GroupList, type GroupMember, type GroupState } from './group-list.ts'
 import { absolutePath, below, nodeName } from './paths.ts'
 import { Presence } from './presence.ts'
+import { Shared } from './shared.ts'
 import { View } from './view.ts'
 
 export type { GroupMember } from './group-list.ts'
@@ -57,6 +58,9 @@ export function group<V>(context: RecipeContext<V>, path: string): Group<V> {
   }
 }
 
+/** The lists in use, by client or session, and path. All contexts of an owner have its codec. */
+const lists = new Shared<object, GroupList<unknown>>()
+
 /** A local copy of the list of members. All views that a client has of a group share it. */
 export class GroupView<V> extends View<GroupEvents<V>, V> {
   readonly #list: GroupList<V>
@@ -66,9 +70,14 @@ export class GroupView<V> extends View<GroupEvents<V>, V> {
 
   constructor(context: RecipeContext<V>, path: string) {
     super(context)
-    this.#list = GroupList.of(context, path)
+    const { value, leave } = lists.enter(context.owner, path, () => new GroupList<unknown>(context, path))
+    this.#list = value as GroupList<V>
     this.#state = this.#list.state
-    const close = this.#list.enter((state, changes) => this.#onChange(state, changes))
+    const stop = this.#list.enter((state, changes) => this.#onChange(state, changes))
+    const close = (): void => {
+      stop()
+      leave()
+    }
     this.source = { start: (signal) => this.#list.start(signal), close }
   }
 

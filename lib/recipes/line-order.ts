@@ -7,7 +7,6 @@
  */
 import { hasCode, type RecipeSession } from './context.ts'
 import { sequenceOf } from './sequences.ts'
-import { sharedBy } from './shared.ts'
 import { untilAborted } from './waiting.ts'
 
 /** The node of a place, and the zxid that created it. */
@@ -38,24 +37,11 @@ export class LineOrder {
   readonly #waitsFor: (name: string) => boolean
   #listing: Listing = noFolder
   #reading: Promise<Listing> | undefined
-  readonly #onEmpty: () => void
-  /** The number of places that use it. */
-  #places = 0
 
-  constructor(session: RecipeSession, line: string, waitsFor: (name: string) => boolean, onEmpty: () => void) {
+  constructor(session: RecipeSession, line: string, waitsFor: (name: string) => boolean) {
     this.session = session
     this.line = line
     this.#waitsFor = waitsFor
-    this.#onEmpty = onEmpty
-  }
-
-  enter(): void {
-    this.#places += 1
-  }
-
-  leave(): void {
-    this.#places -= 1
-    if (this.#places === 0) this.#onEmpty()
   }
 
   /**
@@ -108,18 +94,4 @@ export class LineOrder {
     }
     return this.#listing
   }
-}
-
-/** The orders in use, by session, suffix and line. */
-const orderOf = sharedBy<RecipeSession, LineOrder>()
-
-/** The order of a line, for one more place. The caller calls `leave` when the place needs it no more. */
-export function enterLine(
-  session: RecipeSession,
-  line: string,
-  { suffix, waitsFor }: { readonly suffix: string; readonly waitsFor: (name: string) => boolean },
-): LineOrder {
-  const order = orderOf(session, `${suffix} ${line}`, (forget) => new LineOrder(session, line, waitsFor, forget))
-  order.enter()
-  return order
 }

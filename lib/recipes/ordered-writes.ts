@@ -4,9 +4,10 @@
  */
 import type { CreateOptions } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
-import { hasCode, ignoring, type RecipeContext, type RecipeSession } from './context.ts'
+import { type HandleOptions, hasCode, ignoring, type RecipeContext, type RecipeSession } from './context.ts'
 import { createIn } from './folders.ts'
 import { nameOf, parentOf } from './paths.ts'
+import { Shared } from './shared.ts'
 import { untilAborted } from './waiting.ts'
 
 interface Write {
@@ -17,72 +18,49 @@ interface Write {
   readonly reject: (error: unknown) => void
 }
 
-/** Nodes that a session has written to, beyond which idle ones are forgotten. */
-const knownMax = 1000
+/** How the node is created. */
+type Creation = Pick<CreateOptions, 'mode' | 'ttlMs'>
 
-const known = new WeakMap<RecipeSession, Map<string, OrderedWrites>>()
+/** They stay, because they know the incarnation of their node. */
+const known = new Shared<RecipeSession, OrderedWrites>(() => true)
 
-/** The writes of a session to a node. `creation`: how the node is created. */
-export function orderedWrites(
+/** Resolves when the ensemble has the data. */
+export function writeInOrder(
   context: Pick<RecipeContext, 'root'>,
   session: RecipeSession,
   path: string,
-  creation: Pick<CreateOptions, 'mode' | 'ttlMs'>,
-): OrderedWrites {
-  const all = known.get(session) ?? new Map<string, OrderedWrites>()
-  known.set(session, all)
-  let writes = all.get(path)
-  if (writes === undefined) {
-    if (all.size >= knownMax) for (const [other, { isIdle }] of all) if (isIdle) all.delete(other)
-    writes = new OrderedWrites(
-      (data, signal) => {
-        return createIn(context, session, parentOf(path), nameOf(path), data, { ...creation, signal })
-      },
-      session,
-      path,
-    )
-    all.set(path, writes)
-  }
-  return writes
+  data: Uint8Array | undefined,
+  { signal, ...creation }: Creation & HandleOptions,
+): Promise<void> {
+  const make = () => new OrderedWrites(context, session, path, creation)
+  return known.use(session, path, make, (writes) => untilAborted(writes.write(data, signal), signal))
 }
 
-type Create = (data: Uint8Array | undefined, signal: AbortSignal | undefined) => ReturnType<typeof createIn>
-
-export class OrderedWrites {
-  readonly #create: Create
+class OrderedWrites {
+  readonly #context: Pick<RecipeContext, 'root'>
   readonly #session: RecipeSession
   readonly #path: string
+  readonly #creation: Creation
   /** In the order of the calls. */
   readonly #waiting: Write[] = []
   #calls = 0
-  #underWay = 0
   /** The czxid of the node; undefined until it is looked for. */
   #token: bigint | undefined
   #isLooking = false
 
-  constructor(create: Create, session: RecipeSession, path: string) {
-    this.#create = create
+  constructor(context: Pick<RecipeContext, 'root'>, session: RecipeSession, path: string, creation: Creation) {
+    this.#context = context
     this.#session = session
     this.#path = path
+    this.#creation = creation
   }
 
-  get isIdle(): boolean {
-    return this.#underWay === 0
-  }
-
-  /** Resolves when the ensemble has the data. */
-  async write(data: Uint8Array | undefined, signal: AbortSignal | undefined): Promise<void> {
-    this.#underWay += 1
-    const written = new Promise<void>((resolve, reject) => {
+  write(data: Uint8Array | undefined, signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
       this.#calls += 1
       this.#waiting.push({ number: this.#calls, data, signal, resolve, reject })
       this.#send()
     })
-    try {
-      await untilAborted(written, signal)
-    } finally {
-      this.#underWay -= 1
-    }
   }
 
   #send(): void {
@@ -123,7 +101,9 @@ export class OrderedWrites {
     try {
       this.#token = (await this.#session.exists(this.#path, { signal }))?.czxid
       if (this.#token === undefined) {
-        const created = await this.#create(data, signal).catch(ignoring('COORD_NODE_EXISTS'))
+        const [folder, name] = [parentOf(this.#path), nameOf(this.#path)]
+        const creating = createIn(this.#context, this.#session, folder, name, data, { ...this.#creation, signal })
+        const created = await creating.catch(ignoring('COORD_NODE_EXISTS'))
         this.#token = created?.stat.czxid
         if (created !== undefined) first.resolve()
         else this.#putBack(first)

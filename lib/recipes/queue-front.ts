@@ -7,7 +7,7 @@ import type { RecipeContext, RecipeSession } from './context.ts'
 import { type Moved, moveDue } from './delayed-items.ts'
 import { type ListingOptions, listFolder } from './folders.ts'
 import { isItem, type QueuePaths } from './queue-tree.ts'
-import { sharedBy } from './shared.ts'
+import { Shared } from './shared.ts'
 import { untilAborted } from './waiting.ts'
 
 /** The number of times that a take lists the items again if other consumers were faster. Then it stands in line. */
@@ -29,15 +29,8 @@ export class QueueFront {
   #listing: Promise<void> | undefined
   #moving: Promise<Moved> | undefined
 
-  readonly #forget: () => void
-
-  constructor(forget: () => void) {
-    this.#forget = forget
-  }
-
-  forgetIfIdle(): void {
-    const isBusy = this.#listing !== undefined || this.#moving !== undefined
-    if (this.#names.length === 0 && this.#claiming.size === 0 && !isBusy) this.#forget()
+  get hasNames(): boolean {
+    return this.#names.length > 0
   }
 
   /** Moves delayed items that are due among the others. Takes at the same time share the work. */
@@ -127,14 +120,13 @@ export async function listFree(
   }
 }
 
-const frontOf = sharedBy<RecipeSession, QueueFront>()
+const fronts = new Shared<RecipeSession, QueueFront>((front) => front.hasNames)
 
 /** Performs a take with the front that the session shares for this queue. */
-export async function withFront<T>(
+export function withFront<T>(
   session: RecipeSession,
   items: string,
   take: (front: QueueFront) => Promise<T>,
 ): Promise<T> {
-  const front = frontOf(session, items, (forget) => new QueueFront(forget))
-  return take(front).finally(() => front.forgetIfIdle())
+  return fronts.use(session, items, () => new QueueFront(), take)
 }

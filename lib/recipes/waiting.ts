@@ -9,15 +9,10 @@ export { follow, throwIfAborted, untilAborted, WaitLine } from '../api/waiting.t
 /** Limits how many jobs run at a time: thousands that begin in one turn would block the event loop. */
 export class Limiter {
   #free: number
-  readonly #count: number
-  readonly #onIdle: () => void
   readonly #waiting = new WaitLine()
 
-  /** `onIdle`: called whenever the last job has ended. */
-  constructor(count: number, onIdle: () => void = () => {}) {
+  constructor(count: number) {
     this.#free = count
-    this.#count = count
-    this.#onIdle = onIdle
   }
 
   /** Performs a job as soon as there is a lane for it, in the order of the calls. Rejects if the signal aborts before. */
@@ -28,10 +23,8 @@ export class Limiter {
     try {
       return await job()
     } finally {
-      if (this.#waiting.isEmpty) {
-        this.#free += 1
-        if (this.#free === this.#count) this.#onIdle()
-      } else this.#waiting.resolveFirst()
+      if (this.#waiting.isEmpty) this.#free += 1
+      else this.#waiting.resolveFirst()
     }
   }
 }
