@@ -8,7 +8,6 @@
  *
  * If an offer is gone without a receipt, a clean-up has deleted it. Then the producer makes it again.
  */
-import { abortError } from '../api/results.ts'
 import { decodeValue, encodeValue } from '../api/values.ts'
 import { CoordError } from '../base/errors.ts'
 import {
@@ -23,17 +22,11 @@ import {
   signalOf,
   takingContextOf,
 } from './context.ts'
-import { createIn, listFolder } from './folders.ts'
-import { claimOnce, deleteByPrefix, type Place, takeInTurn } from './line.ts'
+import { listFolder } from './folders.ts'
+import { claimOnce, createPlace, type Place, takeInTurn } from './line.ts'
 import { absolutePath, below, nameOf } from './paths.ts'
 import { withFront } from './queue-front.ts'
 import { inSequence } from './sequences.ts'
-
-interface Offer {
-  readonly session: RecipeSession
-  readonly id: string
-  readonly path: string
-}
 
 type Taken<V> = { readonly value: V } | { readonly error: CoordError }
 
@@ -66,8 +59,8 @@ export class SynchronousQueue<V> {
 
   /** Offers the value, and waits until the offer is gone. Resolves with whether a consumer has taken it. */
   async #offerOnce(data: Uint8Array | undefined, signal: AbortSignal | undefined): Promise<boolean> {
-    const offer = await this.#offer(data, signal)
-    const { session, id, path } = offer
+    const offer = (session: RecipeSession) => createPlace(this.#context, session, this.#offers, data, signal)
+    const { session, path, leave } = await inSomeSession(this.#context, offer)
     try {
       const end = await lookUntil(
         this.#context,
@@ -79,18 +72,15 @@ export class SynchronousQueue<V> {
       )
       // The offer went with its session, or a consumer took it before: the producer cannot know which.
       if (end === 'lost') throw new CoordError('COORD_CONNECTION_LOSS', 'the session ended while the offer stood')
-      return await this.#isTaken(offer, signal)
+      const receipt = below(this.#receipts, nameOf(path))
+      if ((await session.exists(receipt, { signal })) === undefined) return false
+      void deleteOwn(this.#context, session, receipt)
+      return true
     } catch (error) {
-      void deleteByPrefix(this.#context, session, this.#offers, id)
-      return asDoubt(error)
+      void leave()
+      // A consumer may have taken the value while the offer existed.
+      throw isOutage(error) ? new CoordError('COORD_CONNECTION_LOSS', error.message, { cause: error }) : error
     }
-  }
-
-  async #isTaken({ session, path }: Offer, signal: AbortSignal | undefined): Promise<boolean> {
-    const receipt = below(this.#receipts, nameOf(path))
-    if ((await session.exists(receipt, { signal })) === undefined) return false
-    void deleteOwn(this.#context, session, receipt)
-    return true
   }
 
   /**
@@ -105,21 +95,6 @@ export class SynchronousQueue<V> {
     })
     if ('error' in taken) throw taken.error
     return taken.value
-  }
-
-  async #offer(data: Uint8Array | undefined, signal: AbortSignal | undefined): Promise<Offer> {
-    const id = this.#context.uniqueName()
-    return inSomeSession(this.#context, async (session) => {
-      if (signal?.aborted === true) throw abortError(signal)
-      try {
-        const options = { mode: 'ephemeral-sequential', signal } as const
-        const { path } = await createIn(this.#context, session, this.#offers, `${id}-`, data, options)
-        return { session, id, path }
-      } catch (error) {
-        void deleteByPrefix(this.#context, session, this.#offers, id)
-        throw error
-      }
-    })
   }
 
   /** Takes at the same time share a listing. */
@@ -179,10 +154,4 @@ export class SynchronousQueue<V> {
     }
     return { value: decodeValue(this.#context.codec, data, path) as V }
   }
-}
-
-/** Throws the error of a call that failed while an offer existed: a consumer may have taken the value meanwhile. */
-function asDoubt(error: unknown): never {
-  if (isOutage(error)) throw new CoordError('COORD_CONNECTION_LOSS', error.message, { cause: error })
-  throw error
 }
