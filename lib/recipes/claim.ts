@@ -3,10 +3,12 @@
  * process claims the job's name with the time of its firing, and runs the job if it got the claim.
  */
 import { checkOptions, namesOf, requireKeptMs } from '../api/checks.ts'
-import { ignoring, openSession, type RecipeContext } from './context.ts'
+import type { RecipeAcl } from '../api/recipe-acl.ts'
+import { ignoring, openSession } from './context.ts'
 import { createIn } from './folders.ts'
 import { ownedBy } from './holder-data.ts'
 import { absolutePath, encodedName } from './paths.ts'
+import { type AnyRecipeTarget, contextOf } from './target.ts'
 
 /** A day. */
 const keptMsDefault = 86_400_000
@@ -20,13 +22,18 @@ export interface ClaimOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-const claimOptions = namesOf<ClaimOptions>({ keptMs: true, signal: true })
+const claimOptions = namesOf<ClaimOptions & RecipeAcl>({ keptMs: true, signal: true, acl: true })
 
 /**
  * Resolves with true in exactly one process for each key. The claim is a node under `/claims`. Rejects if that is unknown (no quorum, or no answer): do
  * not run the job then, because another process may.
  */
-export async function claim(context: RecipeContext, key: string, options: ClaimOptions = {}): Promise<boolean> {
+export async function claim(
+  target: AnyRecipeTarget,
+  key: string,
+  options: ClaimOptions & RecipeAcl = {},
+): Promise<boolean> {
+  const context = contextOf(target, options)
   const name = encodedName('the key of a claim', key)
   checkOptions('claim', options, claimOptions)
   const { keptMs, signal } = options

@@ -9,6 +9,7 @@
 import { checkOptions, namesOf, textOf } from '../api/checks.ts'
 import { emitFailure, emitSafely } from '../api/emit.ts'
 import { Emitter } from '../api/emitter.ts'
+import type { RecipeAcl } from '../api/recipe-acl.ts'
 import { withJson } from '../api/results.ts'
 import type { AnyValue } from '../api/values.ts'
 import { abortNow } from '../base/aborts.ts'
@@ -32,6 +33,7 @@ import { ownedBy, ownerIn } from './holder-data.ts'
 import { standInLine } from './line.ts'
 import { absolutePath, below, nodeName } from './paths.ts'
 import { inSequence } from './sequences.ts'
+import { type AnyRecipeTarget, contextOf } from './target.ts'
 import { throwIfAborted, untilAborted } from './waiting.ts'
 
 /** The leader as all observers see it. */
@@ -262,8 +264,14 @@ export class Election<V = AnyValue> extends Emitter<ElectionEvents> implements A
 /** Runs something on exactly one of the processes that ask for it: an election without observers. */
 export type Singleton = Election<unknown>
 
-/** An election at `/singleton/<name>`. `run` is called with the term when this process is elected. */
-export function singleton(context: RecipeContext<unknown>, name: string, run: (term: Held) => unknown): Singleton {
+/** An election at `/singleton/<name>`. `run` is called with the term when this process is elected. Of a session, until that is over. */
+export function singleton(
+  target: AnyRecipeTarget,
+  name: string,
+  run: (term: Held) => unknown,
+  options?: RecipeAcl,
+): Singleton {
+  const context = contextOf(target, options, 'singleton')
   const path = `/singleton/${nodeName('the name', name)}`
   if (typeof run !== 'function') throw new TypeError(`singleton takes a name and a function, not ${textOf(run)}`)
   return new Election<unknown>(context, path, { onElected: run })

@@ -4,13 +4,15 @@
  */
 import { checkOptions, namesOf } from '../api/checks.ts'
 import { emitSafely } from '../api/emit.ts'
+import type { RecipeAcl } from '../api/recipe-acl.ts'
 import { encodeValue } from '../api/values.ts'
 import { CoordError } from '../base/errors.ts'
-import { beginLasting, type HandleOptions, handleOptions, type RecipeContext } from './context.ts'
+import { beginLasting, type HandleOptions, handleOptions, type RecipeContext, signalOf } from './context.ts'
 import { type GroupChange, GroupList, type GroupMember, type GroupState } from './group-list.ts'
 import { absolutePath, below, nodeName } from './paths.ts'
 import { Presence } from './presence.ts'
 import { Shared } from './shared.ts'
+import { contextOf, type RecipeTarget } from './target.ts'
 import { View } from './view.ts'
 
 export type { GroupMember } from './group-list.ts'
@@ -36,14 +38,14 @@ export interface Group<V> {
   watch(options?: HandleOptions): Promise<GroupView<V>>
 }
 
-export function group<V>(context: RecipeContext<V>, path: string): Group<V> {
+/** A group of members that see each other: `client.group`. */
+export function group<V>(target: RecipeTarget<V>, path: string, acl?: RecipeAcl): Group<V> {
+  const context = contextOf<V>(target, acl, 'group')
   const absolute = absolutePath(context, path)
   return {
     async watch(options = {}) {
-      checkOptions('group.watch', options, handleOptions)
-      const view = new GroupView(context, absolute)
-      await view.start(options.signal)
-      return view
+      const signal = signalOf('group.watch', options)
+      return await new GroupView(context, absolute).start(signal)
     },
     join: (data, options = {}) =>
       beginLasting(context, async () => {
@@ -51,9 +53,7 @@ export function group<V>(context: RecipeContext<V>, path: string): Group<V> {
         const { name, signal } = options
         // Encoded now: the caller may change the value later.
         const value = encodeValue(context.codec, data)
-        const membership = new GroupMembership(context, absolute, name, value)
-        await membership.start(signal)
-        return membership
+        return await new GroupMembership(context, absolute, name, value).start(signal)
       }),
   }
 }

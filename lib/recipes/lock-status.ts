@@ -16,6 +16,7 @@ import { listFolder, readPaths } from './folders.ts'
 import { ownerIn, type ProcessRecord, processOf, type ReleaseRequest, requestIn, withRequest } from './holder-data.ts'
 import { absolutePath, below, nameOf } from './paths.ts'
 import { all, type Standing, standingIn } from './standing.ts'
+import { type AnyRecipeTarget, contextOf } from './target.ts'
 
 /** A process that holds a lock, lease or term, or waits for it. */
 export interface Contender extends ProcessRecord {
@@ -50,12 +51,16 @@ const requestOptions = namesOf<ReleaseRequestOptions>({ reason: true, signal: tr
  * reads, as recent as this member's replica: call `sync` first where that matters.
  */
 export async function lockStatus(
-  context: RecipeContext,
+  target: AnyRecipeTarget,
   path: string,
   options: HandleOptions = {},
 ): Promise<LockStatus> {
+  return lockStatusIn(contextOf(target), path, signalOf('lockStatus', options))
+}
+
+/** @internal */
+export async function lockStatusIn(context: RecipeContext, path: string, signal?: AbortSignal): Promise<LockStatus> {
   const folder = absolutePath(context, path)
-  const signal = signalOf('lockStatus', options)
   return inSomeSession(context, async (session) => {
     for (;;) {
       const { holders: holding, waiting } = await standingAt(session, folder, signal)
@@ -72,16 +77,17 @@ export async function lockStatus(
  * called, and they decide. ZooKeeper's clients, except Curator's, know no such requests, and are not asked.
  */
 export async function requestRelease(
-  context: RecipeContext,
+  target: AnyRecipeTarget,
   path: string,
   options: ReleaseRequestOptions = {},
 ): Promise<readonly Contender[]> {
+  const context = contextOf(target)
   checkOptions('requestRelease', options, requestOptions)
   const { reason, signal } = options
   requireText('reason', reason)
   const request: ReleaseRequest = { by: processOf(context), reason }
   const holdersNow = async (): Promise<readonly Contender[] | undefined> => {
-    const { isHeld, holders } = await lockStatus(context, path, { signal })
+    const { isHeld, holders } = await lockStatusIn(context, path, signal)
     return isHeld ? holders : undefined
   }
   const holders = (await inSomeSession(context, (session) => findNow(session, holdersNow, signal))) ?? []

@@ -9,6 +9,7 @@
  */
 
 import { checkOptions, namesOf, requireFlag, textOf } from '../api/checks.ts'
+import type { RecipeAcl } from '../api/recipe-acl.ts'
 import { withDeadline } from '../api/waiting.ts'
 import { exclusive, type LineKind, shared } from './contenders.ts'
 import { type HandleOptions, isOver, overError, type RecipeContext } from './context.ts'
@@ -16,6 +17,7 @@ import { heldAtOnce, Lock } from './held.ts'
 import { standInLine, tryLine } from './line.ts'
 import { timeoutError, waitForHolders } from './obstacles.ts'
 import { absolutePath } from './paths.ts'
+import { type AnyRecipeTarget, contextOf } from './target.ts'
 
 export interface LockOptions extends HandleOptions {
   /** How long to wait for the lock; then COORD_TIMEOUT. 0: get it only if it is free now. Default: for ever. */
@@ -24,20 +26,25 @@ export interface LockOptions extends HandleOptions {
   readonly shared?: boolean | undefined
 }
 
-const lockOptions = namesOf<LockOptions>({ timeoutMs: true, shared: true, signal: true })
+const lockOptions = namesOf<LockOptions & RecipeAcl>({ timeoutMs: true, shared: true, signal: true, acl: true })
 const tryOptions = lockOptions.filter((name) => name !== 'timeoutMs')
 
 const kindOf = (options: LockOptions | undefined): LineKind => (options?.shared === true ? shared : exclusive)
 
 /** Resolves when the lock is held. Waits through outages and lost sessions; a strict `Session` rejects when it is lost. */
-export async function lock(context: RecipeContext, path: string, options: LockOptions = {}): Promise<Lock> {
+export async function lock(
+  target: AnyRecipeTarget,
+  path: string,
+  options: LockOptions & RecipeAcl = {},
+): Promise<Lock> {
+  const context = contextOf(target, options)
   const folder = absolutePath(context, path)
   checkLockOptions('lock', options)
-  const { timeoutMs, shared, signal: given } = options
+  const { timeoutMs, shared, signal: given, acl } = options
   const since = context.clock.now()
   try {
     return await heldInTime(context, path, options, {
-      now: () => tryLock(context, path, { shared, signal: given }),
+      now: () => tryLock(target, path, { shared, signal: given, acl }),
       wait: async (signal) => new Lock(context, await standInLine(context, folder, signal, kindOf(options))),
     })
   } finally {
@@ -50,10 +57,11 @@ export async function lock(context: RecipeContext, path: string, options: LockOp
  * is lost meanwhile.
  */
 export async function tryLock(
-  context: RecipeContext,
+  target: AnyRecipeTarget,
   path: string,
-  options: Omit<LockOptions, 'timeoutMs'> = {},
+  options: Omit<LockOptions, 'timeoutMs'> & RecipeAcl = {},
 ): Promise<Lock | undefined> {
+  const context = contextOf(target, options)
   const folder = absolutePath(context, path)
   checkLockOptions('tryLock', options, tryOptions)
   const { signal } = options
@@ -69,15 +77,15 @@ export async function tryLock(
 
 /** Runs `action` with the lock, and gives the lock back when `action` has settled. */
 export async function withLock<T>(
-  context: RecipeContext,
+  target: AnyRecipeTarget,
   path: string,
   action: (lock: Lock) => T | Promise<T>,
-  options: LockOptions = {},
+  options: LockOptions & RecipeAcl = {},
 ): Promise<T> {
   if (typeof action !== 'function')
     throw new TypeError(`withLock takes the action before its options: withLock(path, action), not ${textOf(action)}`)
   checkLockOptions('withLock', options)
-  const held = await lock(context, path, options)
+  const held = await lock(target, path, options)
   try {
     return await held.whileWorking(() => action(held))
   } finally {
@@ -87,10 +95,11 @@ export async function withLock<T>(
 
 /** Several locks as one. All clients take them in the same order, so no two wait for each other. */
 export async function lockAll(
-  context: RecipeContext,
+  target: AnyRecipeTarget,
   paths: readonly string[],
-  options: LockOptions = {},
+  options: LockOptions & RecipeAcl = {},
 ): Promise<MultiLock> {
+  const context = contextOf(target, options)
   if (!Array.isArray(paths)) throw new TypeError(`lockAll takes an array of paths, not ${textOf(paths)}`)
   checkLockOptions('lockAll', options)
   const folders = [...new Set<string>(paths)].sort()
@@ -102,8 +111,13 @@ export async function lockAll(
       options,
       () => folders[locks.length] ?? '/',
       async (signal) => {
-        const each = { shared: options.shared, signal, timeoutMs: options.timeoutMs === 0 ? 0 : undefined }
-        for (const path of folders) locks.push(await lock(context, path, each))
+        const each = {
+          shared: options.shared,
+          acl: options.acl,
+          signal,
+          timeoutMs: options.timeoutMs === 0 ? 0 : undefined,
+        }
+        for (const path of folders) locks.push(await lock(target, path, each))
       },
     )
   } catch (error) {

@@ -122,9 +122,7 @@ export class Names {
   /** Follows the target of a name. */
   async watch(name: string, options: HandleOptions = {}): Promise<WatchedName> {
     const signal = signalOf('watch', options)
-    const watched = new WatchedName(this.#context, this.#pathOf(name))
-    await watched.start(signal)
-    return watched
+    return await new WatchedName(this.#context, this.#pathOf(name)).start(signal)
   }
 
   /** A source of unique whole numbers for this process. */

@@ -4,7 +4,7 @@ import { warnOf } from '../api/emit.ts'
 import { CoordError } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
 import type { RecipeContext } from './context.ts'
-import { type Contender, lockStatus } from './lock-status.ts'
+import { type Contender, lockStatusIn } from './lock-status.ts'
 import { below } from './paths.ts'
 
 /** How long a call waits for something that its own process holds before the process warns. Milliseconds. */
@@ -23,7 +23,7 @@ interface Holding {
 /** Who holds a lock or the leases of a semaphore. `path`: as the client names it. */
 async function holdingAt(context: RecipeContext, path: string): Promise<Holding> {
   const [{ holders }, own] = await Promise.all([
-    lockStatus(context, path),
+    lockStatusIn(context, path),
     context.session.getEphemerals(context.root + (path === '/' ? '' : path)),
   ])
   return { holders, own: new Set(own.map((node) => node.slice(context.root.length))) }

@@ -25,6 +25,7 @@ import {
   withAddress,
 } from './service-instance.ts'
 import { ServiceView, type WatchServiceOptions, watchOptions } from './service-view.ts'
+import { type AnyRecipeTarget, contextOf } from './target.ts'
 
 export type { ServiceDescription, ServiceInstance, ServiceUrl } from './service-instance.ts'
 export type { PickedInstance, PickOptions, ServiceEvents, ServiceView, WatchServiceOptions } from './service-view.ts'
@@ -44,7 +45,9 @@ export interface Services {
   watch(name: string, options?: WatchServiceOptions): Promise<ServiceView>
 }
 
-export function services(context: RecipeContext): Services {
+/** The service registry: `client.services`. */
+export function services(target: AnyRecipeTarget): Services {
+  const context = contextOf(target)
   const pathOf = (name: string): string => absolutePath(context, `/services/${nodeName('name', name)}`)
   return {
     register: (name, given, options = {}) =>
@@ -60,9 +63,7 @@ export function services(context: RecipeContext): Services {
       }),
     async watch(name, options = {}) {
       checkOptions('services.watch', options, watchOptions)
-      const view = new ServiceView(context, pathOf(name), options)
-      await view.start(options.signal)
-      return view
+      return await new ServiceView(context, pathOf(name), options).start(options.signal)
     },
   }
 }

@@ -20,11 +20,12 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
     return this.context.state !== 'connected'
   }
 
-  /** @internal If it cannot begin, it is closed. */
-  async start(signal: AbortSignal | undefined): Promise<void> {
+  /** @internal Resolves with itself. If it cannot begin, it is closed. */
+  async start(signal: AbortSignal | undefined): Promise<this> {
     this.#disown = this.context.own(this)
     try {
       await this.begin(signal)
+      return this
     } catch (error) {
       void this.close()
       throw error
