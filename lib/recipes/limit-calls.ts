@@ -41,8 +41,7 @@ export interface LimitAnswer {
 }
 
 type Item = DecisionAnswer<'limit'>['items'][number]
-type GivenBack = DecisionRequest<'limit'>['back'][number]
-export type Grant = Omit<GivenBack, 'key'>
+export type Grant = Omit<DecisionRequest<'limit'>['back'][number], 'key'>
 
 /** All uses of a key. */
 export const allUses: Grant = { serial: 0, end: 0, uses: 0 }
@@ -54,10 +53,10 @@ interface Call {
   readonly reject: (error: unknown) => void
 }
 
-interface Return {
-  readonly back: GivenBack
-  readonly resolve: () => void
-  readonly reject: (error: unknown) => void
+/** A call that takes no use. It may give some back. */
+interface Look extends Call {
+  readonly key: string
+  readonly back?: Grant | undefined
 }
 
 interface Taker {
@@ -102,9 +101,7 @@ export class LimitCalls {
   readonly #context: RecipeContext
   readonly #kind: LimitKind
   #calls = new Map<string, Call[]>()
-  #returns: Return[] = []
-  /** Those who only ask. */
-  #looks: (Call & { readonly key: string })[] = []
+  #looks: Look[] = []
   /** Keys of which nothing is left. */
   readonly #refused = new Map<string, { readonly until: number; readonly resetAt: number }>()
   readonly #takers = new Map<string, Taker[]>()
@@ -134,11 +131,11 @@ export class LimitCalls {
     })
   }
 
-  /** What is left, without a use. */
-  look(key: string): Promise<LimitAnswer> {
+  /** What is left, without a use, and after `back` was given back. */
+  look(key: string, back?: Grant): Promise<LimitAnswer> {
     return new Promise((resolve, reject) => {
       this.#require(key)
-      this.#looks.push({ key, resolve, reject })
+      this.#looks.push({ key, back, resolve, reject })
       this.#sendSoon()
     })
   }
@@ -148,14 +145,11 @@ export class LimitCalls {
     return !this.#isBusy && this.#takers.size === 0
   }
 
-  giveBack(key: string, grant: Grant): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#require(key)
-      this.#refused.delete(key)
-      const { serial, end, uses } = grant
-      this.#returns.push({ back: { key, serial, end, uses }, resolve, reject })
-      this.#sendSoon()
-    })
+  async giveBack(key: string, grant: Grant): Promise<void> {
+    this.#refused.delete(key)
+    const { remaining } = await this.look(key, grant)
+    // The answer says whether anything was left before.
+    if (grant.uses === 0 || remaining <= grant.uses) await pause(this.#context.clock, refusedMs)
   }
 
   /** Resolves when a use is granted, in the order of the calls. Once the signal has aborted, the next caller gets it. */
@@ -220,20 +214,18 @@ export class LimitCalls {
     const { path, ...kind } = this.#kind
     const asked = [...this.#calls].slice(0, fittingOf(this.#calls.keys()))
     for (const [key] of asked) this.#calls.delete(key)
-    const returns = this.#returns.splice(0, fittingOf(this.#returns.map(({ back }) => back.key)))
     const looks = this.#looks.splice(0, fittingOf(this.#looks.map(({ key }) => key)))
     // In a fixed window, all uses end at a moment that is known before.
     const lateMs = kind.isFixed ? 0 : Math.max(this.#lateMs, Math.min(1_000, Math.ceil(kind.perMs / latePart)))
     const items = [
       ...asked.map(([key, { length: calls }]) => ({ key, calls })),
-      // The answer says whether anything was left before.
-      ...returns.map(({ back: { key } }) => ({ key, calls: 0 })),
       ...looks.map(({ key }) => ({ key, calls: 0 })),
     ]
-    const request = { of: 'limit', ...kind, lateMs, back: returns.map(({ back }) => back), items } as const
+    const back = looks.flatMap(({ key, back }) => (back === undefined ? [] : [{ key, ...back }]))
+    const request = { of: 'limit', ...kind, lateMs, back, items } as const
     const began = clock.now()
     const rejectAll = (error: unknown): void => {
-      for (const { reject } of [...asked.flatMap(([, calls]) => calls), ...returns, ...looks]) reject(error)
+      for (const { reject } of [...asked.flatMap(([, calls]) => calls), ...looks]) reject(error)
     }
     let isGivenUp = false
     let outage: Timer | undefined
@@ -257,13 +249,8 @@ export class LimitCalls {
       this.#lateMs = Math.ceil(tookMs * 4)
       if (isGivenUp) for (const [index, [key]] of asked.entries()) this.#returnUnused(key, answer, index)
       else this.#settle(asked, answer, began, !kind.isFixed && tookMs > lateMs)
-      for (const [index, { back, resolve }] of returns.entries()) {
-        const { left } = answer.items[asked.length + index] as Item
-        if (back.uses > 0 && left > back.uses) resolve()
-        else clock.setTimer(refusedMs, resolve)
-      }
       for (const [index, { resolve }] of looks.entries()) {
-        const { left: remaining, moreMs: resetMs } = answer.items[asked.length + returns.length + index] as Item
+        const { left: remaining, moreMs: resetMs } = answer.items[asked.length + index] as Item
         resolve({ remaining, resetMs, grant: undefined })
       }
     } catch (error) {
@@ -273,19 +260,18 @@ export class LimitCalls {
     stop()
     outage?.cancel()
     this.#isBusy = false
-    if (this.#calls.size + this.#returns.length + this.#looks.length > 0) this.#sendSoon()
+    if (this.#calls.size + this.#looks.length > 0) this.#sendSoon()
   }
 
   /** The next operation gives back what was granted to the calls for a key, and is not used. */
   #returnUnused(key: string, { serial, end, items }: DecisionAnswer<'limit'>, index: number): void {
     const uses = (items[index] as Item).granted * this.#kind.uses
-    if (uses > 0) this.#returns.push({ back: { key, serial, end, uses }, resolve: () => {}, reject: () => {} })
+    if (uses > 0) this.#looks.push({ key, back: { serial, end, uses }, resolve: () => {}, reject: () => {} })
   }
 
   #rejectWaiting(): void {
-    const waiting = [...[...this.#calls.values()].flat(), ...this.#returns, ...this.#looks]
+    const waiting = [...[...this.#calls.values()].flat(), ...this.#looks]
     this.#calls = new Map()
-    this.#returns = []
     this.#looks = []
     for (const { reject } of waiting)
       reject(new CoordError(isClosed(this.#context) ? 'COORD_CLOSED' : 'COORD_NO_QUORUM'))
