@@ -20,7 +20,7 @@ export const bytesForValues = (text: string, encode: (text: string) => Uint8Arra
   text.length <= dataBytesMax ? encode(text) : new Uint8Array(text.length)
 
 /** The least number of bytes that a value may take; 0 if only encoding it shows that. */
-function bytesAtLeast(encoding: string, value: unknown): number {
+export function bytesAtLeast(encoding: string, value: unknown): number {
   if (typeof value === 'string') return encodingsWithTexts.has(encoding) ? value.length : 0
   return isBytes(value) && encodingsWithBytes.has(encoding) ? value.length : 0
 }
@@ -28,8 +28,7 @@ function bytesAtLeast(encoding: string, value: unknown): number {
 const encodingsWithTexts: ReadonlySet<string> = new Set(['utf8', 'json', 'cbor'])
 const encodingsWithBytes: ReadonlySet<string> = new Set(['view', 'buffer', 'cbor'])
 
-export function requireFits(encoding: string, value: unknown, path: string): void {
-  const bytes = bytesAtLeast(encoding, value)
+export function requireFits(bytes: number, path: string): void {
   if (bytes <= dataBytesMax) return
   throw new CoordError('COORD_TOO_LARGE', `${bytes} bytes for ${path}: at most ${dataBytesMax} fit a znode`, { path })
 }
@@ -40,6 +39,11 @@ export function requireFewBytes(encoding: string, operations: readonly unknown[]
   // Too many operations are not even looked at.
   for (let index = 0; index < operations.length && bytes <= dataBytesMax; index += 1)
     bytes += bytesAtLeast(encoding, (operations[index] as { data?: unknown } | null | undefined)?.data)
+  requireSmallMulti(bytes)
+}
+
+/** A multi is one request, so ZooKeeper's limit for a request applies to all of it. */
+export function requireSmallMulti(bytes: number): void {
   if (bytes <= dataBytesMax) return
   throw new CoordError('COORD_TOO_LARGE', `${bytes} bytes in one multi: at most ${dataBytesMax}, split it`)
 }

@@ -82,10 +82,7 @@ export class WatchListeners {
     }
     this.#unlist(path, listeners, concerned)
     this.#forgetIfEmpty(path, listeners)
-    // The member has one list for data and existence.
-    const sharesList = (kind: WatchKind): boolean => kindsOfNode.includes(kind)
-    const isHeard = (kind: WatchKind): boolean => sharesList(kind) && kindsOfNode.some((other) => listeners.has(other))
-    return { found, unheard: emptied.filter((kind) => !isHeard(kind)) }
+    return { found, unheard: emptied.filter((kind) => !this.has(kind, path)) }
   }
 
   /** Returns the listeners of an event, each once; removes the one-shot ones. */

@@ -1,6 +1,7 @@
 /** How recipes use their context: calls that outlast a session or an outage, errors, and the data of their own nodes. */
 
 import { atMost } from '../api/at-most.ts'
+import type { DeleteOptions, ReadOptions, WatchListener } from '../api/call-options.ts'
 import { checkOptions, namesOf } from '../api/checks.ts'
 import { textOfError, warnOf } from '../api/emit.ts'
 import { toJsonText } from '../api/json.ts'
@@ -8,7 +9,6 @@ import { type RecipeContext, type RecipeSession, takingContextOf } from '../api/
 import { abortError } from '../api/results.ts'
 import type { Session } from '../api/session.ts'
 import { timeForStep } from '../api/slices.ts'
-import type { DeleteOptions, ReadOptions, WatchListener } from '../api/znodes.ts'
 import { onAbort } from '../base/aborts.ts'
 import { valueOfText } from '../base/bytes.ts'
 import { CoordError, type ErrorCode, hasCode, ignoring } from '../base/errors.ts'

@@ -1,6 +1,7 @@
 /** Folders of recipes: creating a node with its folders, creating a folder before a transaction that needs it, and listing one. */
+
+import type { CreateOptions, WatchListener } from '../api/call-options.ts'
 import type { MultiReadResult } from '../api/results.ts'
-import type { CreateOptions, WatchListener } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import { hasCode, ignoring, type NodeContent, type RecipeContext, type RecipeSession, type Stat } from './context.ts'
 import { below, nameOf, parentOf } from './paths.ts'

@@ -5,7 +5,7 @@
  * A new place gets a higher number than all others, so no node ever comes before a place. A list that was read after the place was
  * taken therefore names all nodes that it may have to wait for. From then on these can only go.
  */
-import { hasCode, type RecipeSession } from './context.ts'
+import { ignoring, type RecipeSession } from './context.ts'
 import { sequenceOf } from './sequences.ts'
 import { untilAborted } from './waiting.ts'
 
@@ -29,13 +29,11 @@ interface Listing {
   readonly predecessors: Predecessor[]
 }
 
-const noFolder: Listing = { pzxid: 0n, names: new Set(), predecessors: [] }
-
 export class LineOrder {
   readonly session: RecipeSession
   readonly line: string
   readonly #waitsFor: (name: string) => boolean
-  #listing: Listing = noFolder
+  #listing: Listing = { pzxid: 0n, names: new Set(), predecessors: [] }
   #reading: Promise<Listing> | undefined
 
   constructor(session: RecipeSession, line: string, waitsFor: (name: string) => boolean) {
@@ -83,15 +81,11 @@ export class LineOrder {
   }
 
   async #listNow(): Promise<Listing> {
-    try {
-      const { children, stat } = await this.session.getChildren(this.line)
-      const predecessors = children.filter(this.#waitsFor).map((name) => ({ name, sequence: Number(sequenceOf(name)) }))
-      predecessors.sort((one, other) => one.sequence - other.sequence)
-      this.#listing = { pzxid: stat.pzxid, names: new Set(children), predecessors }
-    } catch (error) {
-      if (!hasCode(error, 'COORD_NO_NODE')) throw error
-      this.#listing = noFolder
-    }
+    const found = await this.session.getChildren(this.line).catch(ignoring('COORD_NO_NODE'))
+    const children = found?.children ?? []
+    const predecessors = children.filter(this.#waitsFor).map((name) => ({ name, sequence: Number(sequenceOf(name)) }))
+    predecessors.sort((one, other) => one.sequence - other.sequence)
+    this.#listing = { pzxid: found?.stat.pzxid ?? 0n, names: new Set(children), predecessors }
     return this.#listing
   }
 }

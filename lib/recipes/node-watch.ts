@@ -2,7 +2,7 @@
  * Follows one node, identified by its czxid, for as long as a lock or a registration depends on it. The member's own replica answers and
  * fires the watch, so following a node costs no message to the leader.
  */
-import type { WatchListener } from '../api/znodes.ts'
+import type { WatchListener } from '../api/call-options.ts'
 import { abortNow } from '../base/aborts.ts'
 import { hasCode, isOver as isClientOver, type RecipeContext, type RecipeSession } from './context.ts'
 import { backOff } from './waiting.ts'

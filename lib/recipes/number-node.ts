@@ -4,7 +4,7 @@
  * The last id that a process has reserved is in two nodes, which are written together: the counter, where version 0.1.0 reads it, and a copy
  * in another folder. So ids do not repeat if one of the nodes is deleted.
  */
-import type { ReadOptions } from '../api/znodes.ts'
+import type { ReadOptions } from '../api/call-options.ts'
 import { CoordError } from '../base/errors.ts'
 import {
   fromJson,

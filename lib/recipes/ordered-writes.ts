@@ -2,7 +2,7 @@
  * Writes over one node in the order of the calls, though others may create and delete it at any time. The writes are sent together. Each is
  * for the node that was there when it was sent: if that is gone, all behind it fail, too, and they are sent again in their order.
  */
-import type { CreateOptions } from '../api/znodes.ts'
+import type { CreateOptions } from '../api/call-options.ts'
 import { CoordError } from '../base/errors.ts'
 import { type HandleOptions, hasCode, ignoring, type RecipeContext, type RecipeSession } from './context.ts'
 import { createIn } from './folders.ts'

@@ -49,8 +49,6 @@ import {
   rankOf,
 } from './queue-tree.ts'
 
-export { QueueItem }
-
 export interface PutOptions extends HandleOptions {
   /** For a priority queue: a whole number from 0 to 999,999,999. The least number comes first. Default 0. */
   readonly priority?: number | undefined

@@ -9,8 +9,9 @@
  * A publication is one transaction, so a reader sees all of its keys or none. It names the versions that it has read: of two publications
  * at the same time one comes first, and the other is computed again on top of it.
  */
+
+import type { MultiOperation } from '../api/call-options.ts'
 import { requireText } from '../api/checks.ts'
-import type { MultiOperation } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import {
   deleteIfThere,

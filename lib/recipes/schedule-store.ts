@@ -1,6 +1,7 @@
 /** Reads and writes the record of a schedule in the tree. Only the leader writes it, fenced by its term. */
+
+import type { MultiOperation } from '../api/call-options.ts'
 import { warnOf } from '../api/emit.ts'
-import type { MultiOperation } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import { hasCode, openSession, type RecipeContext, type RecipeSession, readNode, toJson } from './context.ts'
 import type { Held } from './held.ts'
