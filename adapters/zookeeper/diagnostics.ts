@@ -1,211 +1,260 @@
 /**
- * What operators ask of a ZooKeeper server, as plain values that JSON takes: the four-letter words print them, the admin
- * endpoint sends them. Names and units are ZooKeeper's.
+ * What operators ask of a ZooKeeper server. Each question finds plain values that JSON takes: the admin endpoint sends them, and a
+ * four-letter word on the clients' port, which needs no session, prints them. Names and units are ZooKeeper's.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { hostname, release, type as systemName } from 'node:os'
 import { arch, cwd, version as nodeVersion } from 'node:process'
 import { inSlices } from '../../lib/api/slices.ts'
-import type { Hosting, SessionOverview, WatchOverview } from '../../lib/ports/hosting.ts'
-import { SharedAnswers } from '../http-shared/shared-answers.ts'
+import type { Hosting, WatchOverview } from '../../lib/ports/hosting.ts'
+import type { SharedAnswers } from '../http-shared/shared-answers.ts'
 import type { GatewayConnection } from './gateway-connection.ts'
 import type { GatewayLimits } from './limits.ts'
-import { type Listed, listed, listedMax } from './listed.ts'
+import { listed, listedMax } from './listed.ts'
 import type { TrafficStatistics } from './traffic-statistics.ts'
 
 /** Tools read a version of ZooKeeper here: whose protocol this is. */
-export const zookeeperVersion = '3.8.0-embedded-coord'
+const version = '3.8.0-embedded-coord'
 
-export interface DiagnosticsParts {
+/** Those that tell nothing of sessions, clients and paths, and change nothing. */
+const harmlessWords = ['ruok', 'srvr', 'mntr', 'conf', 'envi', 'isro', 'wchs', 'dirs'] as const
+const otherWords = ['stat', 'cons', 'dump', 'wchc', 'wchp', 'crst', 'srst'] as const
+const allWords: readonly string[] = [...harmlessWords, ...otherWords]
+/** These are answered also while no quorum serves the member. */
+const always: readonly string[] = ['ruok', 'conf', 'envi', 'isro', 'crst', 'srst']
+
+export type FourLetterWord = (typeof harmlessWords)[number] | (typeof otherWords)[number]
+
+/** A gateway, as it is asked. */
+export interface AskedServer {
   readonly hosting: Hosting
   readonly statistics: TrafficStatistics
   readonly limits: GatewayLimits
   readonly port: () => number
-  readonly connections: () => Iterable<GatewayConnection>
+  readonly connections: ReadonlySet<GatewayConnection>
   /** Whether operators may see the name and the directories of the host. */
   readonly showsHost: boolean
+  /** For what takes long to find out. */
+  readonly answers: SharedAnswers
 }
 
-export type Facts = Readonly<Record<string, unknown>>
-/** Facts that make a line each. */
-export type PlainFacts = Readonly<Record<string, string | number>>
-
-/** Watches of this member: how many sessions watch how many paths. */
-export interface WatchSummary {
-  readonly sessions: number
-  readonly paths: number
-  readonly watches: number
+export interface Question {
+  /** At the admin endpoint. If one of them is a four-letter word, the question is answered only where that is allowed. */
+  readonly names: readonly string[]
+  readonly facts: (server: AskedServer) => object | Promise<object>
+  /** The answer to its word. */
+  readonly text: (server: AskedServer) => Promise<string>
 }
 
-export interface ConnectionFacts {
-  readonly remote: string
-  readonly session: string
-  readonly outstanding: number
-  readonly received: number
-  readonly sent: number
-  readonly timeoutMs: number
-  readonly lastXid: number
-  readonly lastZxid: string
-  readonly latencyMs: { readonly min: number; readonly average: number; readonly max: number }
+const question = <T extends object>(
+  names: readonly string[],
+  facts: (server: AskedServer) => T | Promise<T>,
+  textOf: (facts: T) => string = () => '',
+): Question => ({ names, facts, text: async (server) => textOf(await facts(server)) })
+
+const questions: readonly Question[] = [
+  question(['configuration', 'conf', 'config'], configurationOf, (facts) =>
+    lines([
+      `clientPort=${facts.client_port}`,
+      `maxClientCnxns=${facts.max_client_cnxns}`,
+      `minSessionTimeout=${facts.min_session_timeout}`,
+      `maxSessionTimeout=${facts.max_session_timeout}`,
+    ]),
+  ),
+  question(
+    ['connections', 'cons'],
+    connectionsOf,
+    (facts) => `${lines(facts.connections.map(connectionLine), facts)}\n`,
+  ),
+  question(
+    ['connection_stat_reset', 'crst'],
+    ({ connections }) => reset(connections),
+    () => 'Connection stats reset.\n',
+  ),
+  question(
+    ['dirs'],
+    ({ hosting }) => ({ datadir_size: hosting.treeSize().bytes, logdir_size: 0 }),
+    (facts) => pairs(facts, ': '),
+  ),
+  question(['dump'], sessionsOf, dumpText),
+  question(['environment', 'env', 'envi'], environmentOf, (facts) => `Environment:\n${pairs(facts, '=')}`),
+  question(
+    ['is_read_only', 'isro'],
+    ({ hosting }) => ({ read_only: !hosting.serving }),
+    (facts) => (facts.read_only ? 'null' : 'rw'),
+  ),
+  question(['leader', 'lead'], ({ hosting: { standing } }) => ({
+    is_leader: standing.role === 'leader',
+    leader_address: standing.leader ?? null,
+  })),
+  question(['monitor', 'mntr'], monitorOf, (facts) => pairs(facts, '\t', 'zk_')),
+  question(
+    ['ruok'],
+    () => ({}),
+    () => 'imok',
+  ),
+  question(['server_stats', 'srvr'], statsOf, (facts) => statsText(facts)),
+  question(
+    ['stats', 'stat'],
+    (server) => ({ ...statsOf(server), ...connectionsOf(server) }),
+    (facts) => {
+      const clients = facts.connections.map((one) => ` /${one.remote}[1](${trafficText(one)})`)
+      return statsText(facts, `Clients:\n${lines(clients, facts)}\n`)
+    },
+  ),
+  question(
+    ['stat_reset', 'srst'],
+    (server) => reset([server]),
+    () => 'Server stats reset.\n',
+  ),
+  question(['voting_view'], ({ hosting }) => ({ current_config: hosting.standing.members })),
+  watchesAs(['watches', 'wchc'], 'session_id_to_watched_paths', ({ session, path }) => [hex(session), path]),
+  watchesAs(['watches_by_path', 'wchp'], 'path_to_session_ids', ({ session, path }) => [path, hex(session)]),
+  question(
+    ['watch_summary', 'wchs'],
+    ({ answers, hosting }) => answers.get('watches', () => summaryOf(hosting)),
+    ({ num_connections, num_paths, num_total_watches }) =>
+      lines([`${num_connections} connections watching ${num_paths} paths`, `Total watches:${num_total_watches}`]),
+  ),
+  question(['zabstate'], ({ hosting }) => ({ zabstate: hosting.serving ? 'broadcast' : 'election', voting: true })),
+]
+
+/** Those that are answered where these words are allowed. Throws a TypeError for what is no word. */
+export function questionsFor(words: readonly string[] = harmlessWords): readonly Question[] {
+  const unknown = words.find((word) => !allWords.includes(word))
+  if (unknown !== undefined) throw new TypeError(`fourLetterWords may name ${allWords.join(', ')}, not ${unknown}`)
+  return questions.filter(({ names }) => names.every((name) => words.includes(name) || !allWords.includes(name)))
 }
 
-export interface SessionFacts {
-  readonly id: string
-  readonly timeoutMs: number
-  readonly ephemerals: readonly string[]
+/** `undefined` for what is no word. */
+export function answerWord(
+  word: string,
+  allowed: readonly Question[],
+  server: AskedServer,
+): string | Promise<string> | undefined {
+  if (!allWords.includes(word)) return undefined
+  const asked = allowed.find(({ names }) => names.includes(word))
+  if (asked === undefined) return `${word} is not executed because it is not in the whitelist.\n`
+  if (server.hosting.serving || always.includes(word)) return asked.text(server)
+  return 'This ZooKeeper instance is not currently serving requests\n'
 }
-
-/** Values by their keys. */
-export type Groups = ReadonlyMap<string, ReadonlySet<string>>
 
 const hex = (value: bigint): string => `0x${value.toString(16)}`
-const rounded = (ms: number): number => Math.round(ms * 10_000) / 10_000
 
-export class Diagnostics {
-  readonly #parts: DiagnosticsParts
-  readonly #answers: SharedAnswers
+/** Part of the facts about a list of which only the first entries are answered. */
+interface Cut {
+  readonly only_the_first?: number
+}
 
-  constructor(parts: DiagnosticsParts) {
-    this.#parts = parts
-    // Clients without any rights may ask: questions take 5 % of the time at most.
-    this.#answers = new SharedAnswers(parts.hosting.clock, { perWalk: 20, msMax: Number.POSITIVE_INFINITY })
-  }
+const cutIf = (isCut: boolean): Cut => (isCut ? { only_the_first: listedMax } : {})
 
-  get isServing(): boolean {
-    return this.#parts.hosting.serving
-  }
+function lines(all: readonly string[], { only_the_first: max }: Cut = {}): string {
+  const last = max === undefined ? '' : `(only the first ${max} are listed)\n`
+  return all.map((line) => `${line}\n`).join('') + last
+}
 
-  get zxid(): string {
-    return hex(this.#parts.hosting.lastZxid)
-  }
+const pairs = (facts: object, separator: string, prefix = ''): string =>
+  lines(Object.entries(facts).map(([key, value]) => `${prefix}${key}${separator}${value}`))
 
-  /** ZooKeeper's word for what this server is. */
-  get mode(): string {
-    const { role, members } = this.#parts.hosting.standing
-    return members.length <= 1 && role === 'leader' ? 'standalone' : role
-  }
+const groupLines = (key: string, values: readonly string[]): string[] => [key, ...values.map((value) => `\t${value}`)]
 
-  get nodeCount(): number {
-    return this.#parts.hosting.nodeCount
-  }
-
-  get traffic(): PlainFacts {
-    const { statistics } = this.#parts
-    let [connections, outstanding] = [0, 0]
-    for (const connection of this.#parts.connections()) {
-      connections += 1
-      outstanding += connection.outstanding
-    }
-    return {
-      packets_received: statistics.received,
-      packets_sent: statistics.sent,
-      min_latency: rounded(statistics.latencyMinMs),
-      avg_latency: rounded(statistics.latencyAverageMs),
-      max_latency: rounded(statistics.latencyMaxMs),
-      num_alive_connections: connections,
-      outstanding_requests: outstanding,
-    }
-  }
-
-  configuration(): PlainFacts {
-    const { limits, port } = this.#parts
-    return {
-      client_port: port(),
-      max_client_cnxns: limits.connectionsPerAddressMax,
-      min_session_timeout: limits.sessionTimeoutMinMs,
-      max_session_timeout: limits.sessionTimeoutMaxMs,
-    }
-  }
-
-  connections(): Listed<readonly ConnectionFacts[]> {
-    return listed(this.#parts.connections(), factsOf)
-  }
-
-  /** The sessions of the ensemble with their timeouts, and the ephemeral nodes of those that have some. */
-  sessions(): Listed<readonly SessionFacts[]> {
-    const { hosting } = this.#parts
-    let left = listedMax
-    const sessions = listed(hosting.sessions(), (session): SessionFacts => {
-      const ephemerals = firstOf(session, left)
-      left -= ephemerals.length
-      return { id: hex(session.id), timeoutMs: session.timeoutMs, ephemerals }
-    })
-    return { ...sessions, isCut: sessions.isCut || hosting.treeSize().ephemerals > listedMax }
-  }
-
-  environment(): PlainFacts {
-    return {
-      'zookeeper.version': zookeeperVersion,
-      'node.version': nodeVersion,
-      'os.name': systemName(),
-      'os.arch': arch,
-      ...(this.#parts.showsHost ? { 'os.version': release(), 'host.name': hostname(), 'user.dir': cwd() } : {}),
-    }
-  }
-
-  async monitor(): Promise<PlainFacts> {
-    const { standing, watchCount, sessionCount } = this.#parts.hosting
-    const { ephemerals, bytes } = this.#parts.hosting.treeSize()
-    const followers = standing.members.filter(({ role }) => role === 'follower').length
-    return {
-      version: zookeeperVersion,
-      server_state: this.mode,
-      ...this.traffic,
-      znode_count: this.nodeCount,
-      watch_count: watchCount,
-      ephemerals_count: ephemerals,
-      approximate_data_size: bytes,
-      ...(await this.#answers.get('files', fileDescriptors)),
-      global_sessions: sessionCount,
-      ...(standing.role === 'leader' ? { learners: standing.members.length - 1, synced_followers: followers } : {}),
-    }
-  }
-
-  standing(): Facts {
-    const { role, epoch, leader, members } = this.#parts.hosting.standing
-    return { role, epoch, leader: leader ?? null, members }
-  }
-
-  dataSize(): number {
-    return this.#parts.hosting.treeSize().bytes
-  }
-
-  watchSummary(): Promise<WatchSummary> {
-    return this.#answers.get('watches', () => summaryOf(this.#parts.hosting))
-  }
-
-  /** The paths that each session watches here. */
-  watchesBySession(): Listed<Groups> {
-    return this.#groupedWatches(({ session, path }) => [hex(session), path])
-  }
-
-  /** The sessions that watch each path here. */
-  watchesByPath(): Listed<Groups> {
-    return this.#groupedWatches(({ session, path }) => [path, hex(session)])
-  }
-
-  #groupedWatches(pairOf: (watch: WatchOverview) => readonly [key: string, value: string]): Listed<Groups> {
-    const groups = new Map<string, Set<string>>()
-    const { entries, isCut } = listed(this.#parts.hosting.watches(), pairOf)
-    for (const [key, value] of entries) {
-      const group = groups.get(key)
-      if (group === undefined) groups.set(key, new Set([value]))
-      else group.add(value)
-    }
-    return { entries: groups, isCut }
-  }
-
-  resetServer(): void {
-    this.#parts.statistics.reset()
-  }
-
-  resetConnections(): void {
-    for (const { statistics } of this.#parts.connections()) statistics.reset()
+function configurationOf({ limits, port }: AskedServer) {
+  return {
+    client_port: port(),
+    max_client_cnxns: limits.connectionsPerAddressMax,
+    min_session_timeout: limits.sessionTimeoutMinMs,
+    max_session_timeout: limits.sessionTimeoutMaxMs,
   }
 }
 
-function factsOf(connection: GatewayConnection): ConnectionFacts {
-  const { remoteAddress, remotePort, session, outstanding, statistics, lastXid, lastZxid } = connection
+function environmentOf({ showsHost }: AskedServer): object {
+  return {
+    'zookeeper.version': version,
+    'node.version': nodeVersion,
+    'os.name': systemName(),
+    'os.arch': arch,
+    ...(showsHost ? { 'os.version': release(), 'host.name': hostname(), 'user.dir': cwd() } : {}),
+  }
+}
+
+function reset(all: Iterable<{ readonly statistics: TrafficStatistics }>): object {
+  for (const { statistics } of all) statistics.reset()
+  return {}
+}
+
+/** ZooKeeper's word for what this server is. */
+const modeOf = ({ standing: { role, members } }: Hosting): string =>
+  members.length <= 1 && role === 'leader' ? 'standalone' : role
+
+function trafficOf({ statistics: { received, sent, latencyMs }, connections }: AskedServer) {
+  return {
+    packets_received: received,
+    packets_sent: sent,
+    min_latency: latencyMs.min,
+    avg_latency: latencyMs.average,
+    max_latency: latencyMs.max,
+    num_alive_connections: connections.size,
+    outstanding_requests: [...connections].reduce((sum, { outstanding }) => sum + outstanding, 0),
+  }
+}
+
+function statsOf(server: AskedServer) {
+  const { hosting } = server
+  return {
+    version,
+    read_only: !hosting.serving,
+    server_stats: { ...trafficOf(server), server_state: modeOf(hosting), last_processed_zxid: hex(hosting.lastZxid) },
+    node_count: hosting.nodeCount,
+  }
+}
+
+function statsText({ server_stats: stats, node_count }: ReturnType<typeof statsOf>, clients = ''): string {
+  return lines([
+    `Zookeeper version: ${version}`,
+    `${clients}Latency min/avg/max: ${stats.min_latency}/${stats.avg_latency}/${stats.max_latency}`,
+    `Received: ${stats.packets_received}`,
+    `Sent: ${stats.packets_sent}`,
+    `Connections: ${stats.num_alive_connections}`,
+    `Outstanding: ${stats.outstanding_requests}`,
+    `Zxid: ${stats.last_processed_zxid}`,
+    `Mode: ${stats.server_state}`,
+    `Node count: ${node_count}`,
+  ])
+}
+
+async function monitorOf(server: AskedServer): Promise<object> {
+  const { hosting, answers } = server
+  const { standing, watchCount, sessionCount } = hosting
+  const { ephemerals, bytes } = hosting.treeSize()
+  const followers = standing.members.filter(({ role }) => role === 'follower').length
+  return {
+    version,
+    server_state: modeOf(hosting),
+    ...trafficOf(server),
+    znode_count: hosting.nodeCount,
+    watch_count: watchCount,
+    ephemerals_count: ephemerals,
+    approximate_data_size: bytes,
+    ...(await answers.get('files', fileDescriptors)),
+    global_sessions: sessionCount,
+    ...(standing.role === 'leader' ? { learners: standing.members.length - 1, synced_followers: followers } : {}),
+  }
+}
+
+function connectionsOf(server: AskedServer) {
+  const { entries, isCut } = listed(server.connections, factsOf)
+  return { connections: entries, ...cutIf(isCut) }
+}
+
+function factsOf({
+  remoteAddress,
+  remotePort,
+  session,
+  outstanding,
+  statistics,
+  lastXid,
+  lastZxid,
+}: GatewayConnection) {
   return {
     remote: `${remoteAddress}:${remotePort}`,
     session: hex(session?.id ?? 0n),
@@ -215,43 +264,80 @@ function factsOf(connection: GatewayConnection): ConnectionFacts {
     timeoutMs: session?.timeoutMs ?? 0,
     lastXid,
     lastZxid: hex(lastZxid),
-    latencyMs: {
-      min: rounded(statistics.latencyMinMs),
-      average: rounded(statistics.latencyAverageMs),
-      max: rounded(statistics.latencyMaxMs),
-    },
+    latencyMs: statistics.latencyMs,
   }
 }
 
-function firstOf({ ephemerals }: SessionOverview, max: number): readonly string[] {
-  const paths: string[] = []
-  for (const path of ephemerals) {
-    if (paths.length === max) break
-    paths.push(path)
+const trafficText = ({ outstanding, received, sent }: ReturnType<typeof factsOf>): string =>
+  `queued=${outstanding},recved=${received},sent=${sent}`
+
+function connectionLine(one: ReturnType<typeof factsOf>): string {
+  const { min, average, max } = one.latencyMs
+  const session = `sid=${one.session},to=${one.timeoutMs},lcxid=0x${(one.lastXid >>> 0).toString(16)},lzxid=${one.lastZxid}`
+  return ` /${one.remote}[1](${trafficText(one)},${session},minlat=${min},avglat=${average},maxlat=${max})`
+}
+
+/** The sessions of the ensemble with their timeouts, and the ephemeral nodes of those that have some. */
+function sessionsOf({ hosting }: AskedServer) {
+  let left = listedMax
+  const { entries, isCut } = listed(hosting.sessions(), ({ id, timeoutMs, ephemerals: all }) => {
+    const ephemerals = listed(all, (path) => path, left).entries.toSorted()
+    left -= ephemerals.length
+    return { id: hex(id), timeoutMs, ephemerals }
+  })
+  return { sessions: entries, ...cutIf(isCut || hosting.treeSize().ephemerals > listedMax) }
+}
+
+function dumpText({ sessions, ...cut }: ReturnType<typeof sessionsOf>): string {
+  const owners = sessions.filter(({ ephemerals }) => ephemerals.length > 0)
+  const text = [
+    'SessionTracker dump:',
+    `Sessions (${sessions.length}):`,
+    ...sessions.map(({ id, timeoutMs }) => `${id}\t${timeoutMs}ms`),
+    'ephemeral nodes dump:',
+    `Sessions with Ephemerals (${owners.length}):`,
+    ...owners.flatMap(({ id, ephemerals }) => groupLines(`${id}:`, ephemerals)),
+  ]
+  return lines(text, cut)
+}
+
+/** The watches of this member: the paths of each session, or the sessions of each path. */
+function watchesAs(
+  names: readonly string[],
+  title: string,
+  pairOf: (watch: WatchOverview) => readonly [key: string, value: string],
+): Question {
+  const facts = ({ hosting }: AskedServer): Cut => {
+    const { entries, isCut } = listed(hosting.watches(), pairOf)
+    const groups = new Map<string, Set<string>>()
+    for (const [key, value] of entries) groups.set(key, (groups.get(key) ?? new Set<string>()).add(value))
+    return { [title]: Object.fromEntries(Array.from(groups, ([key, values]) => [key, [...values]])), ...cutIf(isCut) }
   }
-  return paths.sort()
+  return question(names, facts, (found) => {
+    const groups = Object.entries<string[]>(Reflect.get(found, title))
+    return lines(
+      groups.flatMap(([key, values]) => groupLines(key, values)),
+      found,
+    )
+  })
 }
 
 /** Counts each session and each path once, and each watch of a session for a path. */
-async function summaryOf(hosting: Hosting): Promise<WatchSummary> {
+async function summaryOf(hosting: Hosting) {
   const pathsOf = new Map<bigint, Set<string>>()
   const paths = new Set<string>()
   let watches = 0
   await inSlices(hosting.clock, hosting.watches(), ({ session, path }) => {
-    let own = pathsOf.get(session)
-    if (own === undefined) {
-      own = new Set()
-      pathsOf.set(session, own)
-    }
+    const own = pathsOf.get(session) ?? new Set<string>()
     if (!own.has(path)) watches += 1
-    own.add(path)
+    pathsOf.set(session, own.add(path))
     paths.add(path)
   })
-  return { sessions: pathsOf.size, paths: paths.size, watches }
+  return { num_connections: pathsOf.size, num_paths: paths.size, num_total_watches: watches }
 }
 
 /** How many files and sockets this process has open, and may have. Linux alone says both; elsewhere nothing is reported. */
-async function fileDescriptors(): Promise<PlainFacts> {
+async function fileDescriptors(): Promise<object> {
   try {
     const [open, limits] = await Promise.all([readdir('/proc/self/fd'), readFile('/proc/self/limits', 'latin1')])
     const max = /^Max open files +(\d+)/m.exec(limits)?.[1]

@@ -5,16 +5,16 @@ export const listedMax = 10_000
 
 /** What an answer has of a list. */
 export interface Listed<T> {
-  readonly entries: T
+  readonly entries: readonly T[]
   /** Whether the list is longer. */
   readonly isCut: boolean
 }
 
 /** The first entries, each as `viewOf` shows it. */
-export function listed<T, V>(entries: Iterable<T>, viewOf: (entry: T) => V): Listed<readonly V[]> {
+export function listed<T, V>(entries: Iterable<T>, viewOf: (entry: T) => V, max: number = listedMax): Listed<V> {
   const views: V[] = []
   for (const entry of entries) {
-    if (views.length === listedMax) return { entries: views, isCut: true }
+    if (views.length === max) return { entries: views, isCut: true }
     views.push(viewOf(entry))
   }
   return { entries: views, isCut: false }

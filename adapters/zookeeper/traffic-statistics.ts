@@ -2,29 +2,28 @@
 export class TrafficStatistics {
   received = 0
   sent = 0
-  latencyMinMs = 0
-  latencyMaxMs = 0
-  #latencySumMs = 0
-  #latencies = 0
+  #latencies = { count: 0, sumMs: 0, minMs: 0, maxMs: 0 }
 
-  get latencyAverageMs(): number {
-    return this.#latencies === 0 ? 0 : this.#latencySumMs / this.#latencies
+  /** Rounded, as they are shown. */
+  get latencyMs(): { readonly min: number; readonly average: number; readonly max: number } {
+    const { count, sumMs, minMs, maxMs } = this.#latencies
+    return { min: rounded(minMs), average: count === 0 ? 0 : rounded(sumMs / count), max: rounded(maxMs) }
   }
 
   answered(latencyMs: number): void {
+    const latencies = this.#latencies
     this.sent += 1
-    this.latencyMinMs = this.#latencies === 0 ? latencyMs : Math.min(this.latencyMinMs, latencyMs)
-    this.latencyMaxMs = Math.max(this.latencyMaxMs, latencyMs)
-    this.#latencySumMs += latencyMs
-    this.#latencies += 1
+    latencies.minMs = latencies.count === 0 ? latencyMs : Math.min(latencies.minMs, latencyMs)
+    latencies.maxMs = Math.max(latencies.maxMs, latencyMs)
+    latencies.sumMs += latencyMs
+    latencies.count += 1
   }
 
   reset(): void {
     this.received = 0
     this.sent = 0
-    this.latencyMinMs = 0
-    this.latencyMaxMs = 0
-    this.#latencySumMs = 0
-    this.#latencies = 0
+    this.#latencies = { count: 0, sumMs: 0, minMs: 0, maxMs: 0 }
   }
 }
+
+const rounded = (ms: number): number => Math.round(ms * 10_000) / 10_000
