@@ -10,11 +10,9 @@ import type { HostingStanding } from '../../lib/ports/hosting.ts'
 
 export const configurationNode = '/zookeeper/config'
 
-export type ListedMember = HostingStanding['members'][number]
-
 /** What a gateway knows without asking the tree. */
 export interface KnownServers {
-  readonly members: readonly ListedMember[]
+  readonly members: HostingStanding['members']
   /** Its own member, and where it serves clients. */
   readonly own: { readonly name: string; readonly address: string }
 }
@@ -25,19 +23,11 @@ export function nameOfAddress(member: string, address: string): string {
   return `${encodeURIComponent(new TextDecoder().decode(new TextEncoder().encode(member)))}=${address}`
 }
 
-/** Where clients are served, by member. */
-function addressesIn(names: readonly string[], { members, own }: KnownServers): ReadonlyMap<ListedMember, string> {
-  const addresses = new Map<ListedMember, string>()
-  for (const member of members) {
-    if (member.name === own.name) {
-      addresses.set(member, own.address)
-      continue
-    }
-    const start = nameOfAddress(member.name, '')
-    const name = names.find((one) => one.startsWith(start))
-    if (name !== undefined) addresses.set(member, name.slice(start.length))
-  }
-  return addresses
+/** Where a member serves clients. */
+function addressIn(names: readonly string[], member: string, own: KnownServers['own']): string | undefined {
+  if (member === own.name) return own.address
+  const start = nameOfAddress(member, '')
+  return names.find((one) => one.startsWith(start))?.slice(start.length)
 }
 
 /** Members have one port; ZooKeeper's clients refuse a server whose second one, or that for clients, is the same. */
@@ -60,9 +50,8 @@ export function configurationText(
   known: KnownServers,
   names: readonly string[],
 ): string {
-  const addresses = addressesIn(names, known)
   const lines = known.members.map((member, index) => {
-    const client = addresses.get(member)
+    const client = addressIn(names, member.name, known.own)
     const { host, port } = placeOf(member.address)
     const ports = portsOf(port, Number(client?.slice(client.lastIndexOf(':') + 1)))
     const role = member.voter ? 'participant' : 'observer'

@@ -65,9 +65,9 @@ export class FrameWriter {
 
 /** One packet: what `write` writes, with its length before it. */
 export function frame(write: (writer: JuteWriter) => void): Buffer {
-  const writer = new JuteWriter(lengthBytes)
+  const writer = new JuteWriter()
+  writer.int(0)
   write(writer)
-  const bytes = writer.finish()
-  bytes.writeInt32BE(bytes.length - lengthBytes, 0)
-  return bytes
+  writer.replaceInt(0, writer.length - lengthBytes)
+  return writer.finish()
 }

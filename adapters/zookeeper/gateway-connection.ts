@@ -15,7 +15,7 @@ import { numbered } from '../../lib/api/session-calls.ts'
 import { turnBudgetOf } from '../../lib/api/turn-budget.ts'
 import { errorCodes } from '../../lib/base/errors.ts'
 import type { Share } from '../../lib/base/shared-limit.ts'
-import { type Zxid, zxidZero } from '../../lib/core/zab/zxid.ts'
+import { zxidZero } from '../../lib/core/zab/zxid.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
 import type { Hosting } from '../../lib/ports/hosting.ts'
 import type { CallResult, Identity, SessionItem, SessionLink, WatchEvent } from '../../lib/ports/session-link.ts'
@@ -37,7 +37,7 @@ import {
 } from './records.ts'
 import type { Admission } from './required-auth.ts'
 import { TrafficStatistics } from './traffic-statistics.ts'
-import { isListedFailure, operationOf, Refusal, type Translated, translate } from './translate.ts'
+import { isListedFailure, Refusal, refusal, requestNames, type Translated, translate } from './translate.ts'
 
 /** What a connection needs of its gateway. */
 export interface ConnectionContext {
@@ -58,7 +58,6 @@ export interface ConnectionContext {
 
 /** A request that is not answered yet. */
 interface Outstanding {
-  readonly id: number
   readonly xid: number
   /** Undefined for an operation that does not exist. */
   readonly name: OperationName | undefined
@@ -109,13 +108,13 @@ const answerBytesMax = 64 * 1024 * 1024
 export class GatewayConnection {
   readonly remoteAddress: string
   readonly statistics: TrafficStatistics = new TrafficStatistics()
+  lastXid = 0
+  lastZxid: bigint = 0n
   readonly #socket: Socket
   readonly #surroundings: ConnectionContext
   readonly #frames: FrameReader
   /** By the number of the call, in order. */
   readonly #outstanding = new Map<number, Outstanding>()
-  /** What takes the results of calls that precede another one, by their numbers. */
-  readonly #preparations = new Map<number, (result: CallResult) => void>()
   readonly #packets: FrameWriter
   /** What has arrived in part, and what the client has not taken. */
   readonly #memory: Share
@@ -128,8 +127,6 @@ export class GatewayConnection {
   #lastCall = openingCall
   /** Nothing more is read until this call is answered. */
   #barrier: number | undefined
-  #lastXid = 0
-  #lastZxid: bigint = 0n
   #hasWatched = false
   /** When the session moved to another connection, and when its client was last heard of since then. */
   #movedAt = 0
@@ -193,21 +190,13 @@ export class GatewayConnection {
     return this.#outstanding.size
   }
 
-  get lastZxid(): bigint {
-    return this.#lastZxid
-  }
-
-  get lastXid(): number {
-    return this.#lastXid
-  }
-
   /** Cuts the connection; its session lives on until it expires. Idempotent. */
   end(): void {
     if (this.#phase === 'ended') return
     this.#phase = 'ended'
     this.#timer?.cancel()
     // A login takes long, and its client has gone.
-    for (const { id, name } of this.#outstanding.values()) if (name === 'auth') this.#link?.call({ kind: 'cancel', id })
+    for (const [id, { name }] of this.#outstanding) if (name === 'auth') this.#link?.call({ kind: 'cancel', id })
     this.#outstanding.clear()
     this.#receiver.take = ignore
     this.#memory.close()
@@ -364,18 +353,13 @@ export class GatewayConnection {
       this.#onOpened(result)
       return
     }
-    const prepare = this.#preparations.get(id)
-    if (prepare !== undefined) {
-      this.#preparations.delete(id)
-      // Where it fails, so does the call that it prepares.
-      if (result.type !== 'error') prepare(result)
-      return
-    }
+    // A call that prepares another one has the number before it. Where it fails, so does that one.
+    if (result.type !== 'error') this.#outstanding.get(id + 1)?.translated.before?.take(result)
     const outstanding = this.#outstanding.get(id)
     if (outstanding === undefined) return
     this.#outstanding.delete(id)
     if (id === this.#barrier) this.#barrier = undefined
-    this.#lastZxid = zxid
+    this.lastZxid = zxid
     this.#reply(outstanding, result, zxid)
     if (this.#isPaused) this.#resume()
   }
@@ -433,15 +417,11 @@ export class GatewayConnection {
     this.#heardAt = this.#surroundings.hosting.clock.now()
     if (name === 'closeSession') this.#closeMoved(xid)
     else if (this.#isCut) return
-    else if (name === 'ping') this.#respond(xid, this.#zxidNow, () => {})
+    else if (name === 'ping') this.#respondWith(xid, zkErrors.ok)
     else {
-      this.#respondError(xid, this.#zxidNow, errorCodes.COORD_SESSION_MOVED.zk)
+      this.#respondWith(xid, errorCodes.COORD_SESSION_MOVED.zk)
       this.#finish()
     }
-  }
-
-  get #zxidNow(): Zxid {
-    return this.#surroundings.hosting.lastZxid
   }
 
   #closeMoved(xid: number): void {
@@ -449,7 +429,7 @@ export class GatewayConnection {
     closeMoved(this.#surroundings.hosting, this.#link as SessionLink, () => {
       if (this.#isCut) this.end()
       if (this.#phase === 'ended') return
-      this.#respond(xid, this.#zxidNow, () => {})
+      this.#respondWith(xid, zkErrors.ok)
       this.#finish()
     })
   }
@@ -472,8 +452,8 @@ export class GatewayConnection {
   #onRequest(reader: JuteReader): void {
     this.#link?.touch()
     const { xid, opcode } = requestHeader.read(reader)
-    this.#lastXid = xid
-    const name = operationOf(opcode)
+    this.lastXid = xid
+    const name = requestNames.get(opcode)
     if (this.#phase === 'moved') {
       this.#answerMoved(xid, name)
       return
@@ -482,37 +462,18 @@ export class GatewayConnection {
     const isAdmitted = this.#surroundings.mayCall(this.#link?.identities ?? [])
     const isRefused = !isAdmitted && !beforeLogin.has(name)
     const translated = isRefused
-      ? refusalOf(new Refusal(zkErrors.authRequired, 'not before a login'))
-      : this.#translate(name, reader)
-    if (translated.before !== undefined) {
-      this.#preparations.set(this.#nextCall(), translated.before.take)
-      this.#link?.call(numbered(translated.before.call, this.#lastCall))
-    }
+      ? refusal(zkErrors.authRequired, 'not before a login')
+      : translate(name, reader, this.#surroundings.servers)
     this.#hasWatched ||= watches(translated.call)
-    const id = this.#nextCall()
+    this.#lastCall += translated.before === undefined ? 1 : 2
+    const id = this.#lastCall
     const isLast = isRefused || name === undefined || name === 'closeSession'
-    this.#outstanding.set(id, { id, xid, name, translated, since, isLast })
+    this.#outstanding.set(id, { xid, name, translated, since, isLast })
     // What follows a login may depend on the identity that it proves.
     if (isLast || (name === 'auth' && !isAdmitted)) this.#barrier = id
+    if (translated.before !== undefined) this.#link?.call(numbered(translated.before.call, id - 1))
     this.#link?.call(numbered(translated.call, id))
     if (this.#barrier !== undefined || this.#outstanding.size >= this.#surroundings.limits.outstandingMax) this.#pause()
-  }
-
-  #nextCall(): number {
-    this.#lastCall += 1
-    return this.#lastCall
-  }
-
-  /** What is refused gets its answer when it is its turn. */
-  #translate(name: OperationName | undefined, reader: JuteReader): Translated {
-    try {
-      if (name === undefined) throw new Refusal(zkErrors.unimplemented, 'no such operation')
-      return translate(name, reader, this.#surroundings.servers)
-    } catch (error) {
-      const isExpected = error instanceof Refusal || error instanceof MarshallingError
-      if (!isExpected) throw error
-      return refusalOf(error instanceof Refusal ? error : new Refusal(zkErrors.marshallingError, error.message))
-    }
   }
 
   #reply({ xid, name, translated, since, isLast }: Outstanding, result: CallResult, zxid: bigint): void {
@@ -527,7 +488,7 @@ export class GatewayConnection {
       return
     }
     if (failure === undefined) this.#respond(xid, zxid, (writer) => translated.respond(writer, result))
-    else this.#respondError(xid, zxid, errorCodes[failure.code].zk)
+    else this.#respondWith(xid, errorCodes[failure.code].zk, zxid)
     const isFinal = isLast || failure?.code === 'COORD_SESSION_MOVED' || (name === 'auth' && failure !== undefined)
     if (isFinal) this.#finish()
   }
@@ -540,11 +501,12 @@ export class GatewayConnection {
       })
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
-      this.#respondError(xid, zxid, error.zkCode)
+      this.#respondWith(xid, error.zkCode, zxid)
     }
   }
 
-  #respondError(xid: number, zxid: bigint, error: number): void {
+  /** A header alone. */
+  #respondWith(xid: number, error: number, zxid: bigint = this.#surroundings.hosting.lastZxid): void {
     this.#send((writer) => replyHeader.write(writer, { xid, zxid, error }))
   }
 
@@ -647,14 +609,4 @@ function watches(call: Translated['call']): boolean {
   if (call.kind !== 'read') return false
   const { read } = call
   return read.type === 'addWatch' || read.type === 'resumeWatches' || ('watch' in read && read.watch)
-}
-
-/** Answered in its turn, like a call. */
-function refusalOf(refusal: Refusal): Translated {
-  return {
-    call: { kind: 'awaitZxid', zxid: zxidZero },
-    respond: () => {
-      throw refusal
-    },
-  }
 }

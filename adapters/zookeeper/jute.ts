@@ -79,14 +79,8 @@ export class JuteReader {
 const initialCapacity = 256
 
 export class JuteWriter {
-  #bytes: Buffer
-  #length: number
-
-  /** The first `reserved` bytes are left free, to be filled in later. */
-  constructor(reserved = 0) {
-    this.#bytes = Buffer.allocUnsafe(Math.max(initialCapacity, reserved))
-    this.#length = reserved
-  }
+  #bytes = Buffer.allocUnsafe(initialCapacity)
+  #length = 0
 
   int(value: number): void {
     const start = this.#grow(4)
@@ -138,7 +132,7 @@ export class JuteWriter {
     this.#bytes.writeInt32BE(value, at)
   }
 
-  /** All that was written, the reserved bytes first. Nothing may be written after it. */
+  /** All that was written. Nothing may be written after it. */
   finish(): Buffer {
     return this.#bytes.subarray(0, this.#length)
   }

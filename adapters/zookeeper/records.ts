@@ -3,8 +3,6 @@ import {
   bool,
   buffer,
   int,
-  type JuteReader,
-  type JuteWriter,
   long,
   millis,
   nullableText,
@@ -39,8 +37,8 @@ export type WireAcl = TypeOf<typeof aclRecord>
 /** The last byte of a record, where there is one. */
 const optionalBool: Schema<boolean | undefined> = {
   bytesMin: 0,
-  read: (reader: JuteReader) => (reader.remaining > 0 ? reader.bool() : undefined),
-  write: (writer: JuteWriter, value) => {
+  read: (reader) => (reader.remaining > 0 ? reader.bool() : undefined),
+  write: (writer, value) => {
     if (value !== undefined) writer.bool(value)
   },
 }
