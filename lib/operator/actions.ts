@@ -45,18 +45,17 @@ export async function recordAction(client: Client<Uint8Array>, action: Action, a
       ? await client.getAcl(action.path).then((found) => found.acl, ignoring('COORD_NO_NODE'))
       : undefined
     const context = client.recipeContext({ acl })
-    for (let isRecorded = false; !isRecorded; )
-      isRecorded = await inSomeSession(context, async (session) => {
+    await inSomeSession(context, async (session) => {
+      for (;;) {
         const recording = await recordsOf(context).recording(session, before, author)
-        return session.multi(recording).then(
-          () => true,
-          (error: unknown) => {
-            // Another operator has removed the same old record.
-            if (isConflict(error)) return false
-            throw error
-          },
-        )
-      })
+        try {
+          return await session.multi(recording)
+        } catch (error) {
+          // Another operator has removed the same old record.
+          if (!isConflict(error)) throw error
+        }
+      }
+    })
   } catch (error) {
     if (!(error instanceof CoordError)) throw error
   }

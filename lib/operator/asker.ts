@@ -2,18 +2,14 @@
 import { CoordError } from '../base/errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Channel } from '../remote/channel.ts'
-import type { Answer, AskFor } from './server.ts'
-
-interface Waiting {
-  readonly resolve: (answer: never) => void
-  readonly reject: (error: unknown) => void
-}
+import type { Answer, AskFor, Failure } from './server.ts'
 
 export class Asker {
   readonly #channel: Channel
   readonly #clock: Clock
   readonly #address: string
-  readonly #waiting = new Map<number, Waiting>()
+  /** What settles each question, by its id. */
+  readonly #waiting = new Map<number, (answer: Answer | Error) => void>()
   #lastId = 0
   #closed: string | undefined
 
@@ -23,11 +19,10 @@ export class Asker {
     this.#clock = clock
     this.#address = address
     this.#channel.open({
-      message: (message) => this.#onAnswer(message as Answer),
+      message: (message) => this.#waiting.get((message as Answer).id)?.(message as Answer),
       closed: (reason) => {
         this.#closed = reason
-        for (const { reject } of this.#waiting.values()) reject(this.#lost(reason))
-        this.#waiting.clear()
+        for (const settle of this.#waiting.values()) settle(this.#lost(reason))
       },
     })
   }
@@ -43,16 +38,15 @@ export class Asker {
     const id = this.#lastId
     return new Promise((resolve, reject) => {
       const text = `${this.#address} did not answer within ${timeoutMs} ms`
-      const timer = this.#clock.setTimer(timeoutMs, () => settle(() => reject(new CoordError('COORD_TIMEOUT', text))))
-      const settle = (act: () => void): void => {
+      const timer = this.#clock.setTimer(timeoutMs, () => settle(new CoordError('COORD_TIMEOUT', text)))
+      const settle = (end: Answer | Error): void => {
         timer.cancel()
         this.#waiting.delete(id)
-        act()
+        if (end instanceof Error) reject(end)
+        else if ('error' in end) reject(errorOf(end.error))
+        else resolve(end.answer as never)
       }
-      this.#waiting.set(id, {
-        resolve: (answer) => settle(() => resolve(answer)),
-        reject: (error) => settle(() => reject(error)),
-      })
+      this.#waiting.set(id, settle)
       this.#channel.send({ id, ask, args })
     })
   }
@@ -64,15 +58,7 @@ export class Asker {
   #lost(reason: string): CoordError {
     return new CoordError('COORD_CONNECTION_LOSS', `the connection to ${this.#address} closed: ${reason}`)
   }
-
-  #onAnswer(message: Answer): void {
-    const waiting = this.#waiting.get(message.id)
-    if (waiting === undefined) return
-    if (!('error' in message)) {
-      waiting.resolve(message.answer as never)
-      return
-    }
-    const { code, message: text, path } = message.error
-    waiting.reject(code === undefined ? new TypeError(text) : new CoordError(code, text, { path }))
-  }
 }
+
+const errorOf = ({ code, message, path }: Failure): Error =>
+  code === undefined ? new TypeError(message) : new CoordError(code, message, { path })

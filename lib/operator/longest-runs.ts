@@ -1,5 +1,5 @@
 /** What runs of all jobs, the longest first. The operators' page needs this, too: so it imports only types. */
-import type { JobsSummary } from './jobs.ts'
+import type { JobsSummary } from './job-lists.ts'
 
 export type NamedRun = NonNullable<JobsSummary['runs']>[number] & { readonly jobs: string }
 

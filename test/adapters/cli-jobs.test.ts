@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { serveClients } from '../../adapters/clients/index.ts'
 import { observe } from '../../adapters/metrics/index.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
-import type { JobsView } from '../../lib/operator/jobs.ts'
+import type { JobsView } from '../../lib/operator/job-lists.ts'
 import { until } from '../sockets/fixture.ts'
 import { runCli } from './run-cli.ts'
 

@@ -1,10 +1,15 @@
 /**
- * Retries jobs also where the member that is asked is of an earlier release: that can only submit all of them again, in one answer. This file
- * goes with the release after 0.2.0; then `retryJobs` is asked itself.
+ * Jobs at a member of the release before: it tells less of them, and can only submit all of them again, in one answer. This file goes with the
+ * release after 0.2.0; then `JobsView` is what is told, and `retryJobs` is asked itself.
  */
 import { hasCode } from '../base/errors.ts'
 import type { RetriedPart, RetryOptions } from './change-jobs.ts'
+import type { FailureView, JobLists, JobsView } from './job-lists.ts'
 import type { Ask } from './server.ts'
+
+export type JobsTold = Omit<JobsView, keyof JobLists> &
+  Partial<Omit<JobLists, 'failures'>> & { readonly failures: readonly FailureTold[] }
+type FailureTold = Omit<FailureView, 'at'> & { readonly at?: number | undefined }
 
 export async function retryPart(
   ask: Ask,
