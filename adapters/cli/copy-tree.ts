@@ -23,17 +23,20 @@ export interface CopyCounts {
   quotas: number
 }
 
-export interface CopyOptions {
+export interface Between {
   readonly from: Client<Uint8Array>
   readonly to: Client<Uint8Array>
   readonly fromPath: string
   readonly toPath: string
+  /** Whether the source tells which nodes are containers or have a time to live. ZooKeeper does not. */
+  readonly hasModes?: boolean | undefined
+}
+
+export interface CopyOptions extends Between {
   /** Delete what the source does not have. */
   readonly deletes: boolean
   /** Leave the target as it is, and count what would be changed. */
   readonly isDry?: boolean | undefined
-  /** Whether the source tells which nodes are containers or have a time to live. ZooKeeper does not. */
-  readonly hasModes?: boolean | undefined
   readonly progress: (counts: CopyCounts) => void
   /** Is told the path of whatever differs, at the target. */
   readonly differs?: (path: string) => void
@@ -133,7 +136,8 @@ class TreeCopy {
 
   async #deleteOthers(path: string, known: ReadonlySet<string>): Promise<void> {
     const { to, isDry = false } = this.#options
-    for (const name of await childrenOf(to, path)) {
+    const there = await to.getChildren(path).catch(ignoring('COORD_NO_NODE'))
+    for (const name of there?.children ?? []) {
       if (known.has(name) || isOwn(path, name)) continue
       const child = joined(path, `/${name}`)
       const stat = await to.exists(child)
@@ -174,10 +178,6 @@ class TreeCopy {
 async function contentOf(client: Client<Uint8Array>, path: string): Promise<NodeContent> {
   const [{ data, stat }, { acl }] = await Promise.all([client.getData(path), client.getAcl(path)])
   return { data, stat, acl }
-}
-
-async function childrenOf(client: Client<Uint8Array>, path: string): Promise<readonly string[]> {
-  return (await client.getChildren(path).catch(ignoring('COORD_NO_NODE')))?.children ?? []
 }
 
 /** No data is not the same as empty data. */

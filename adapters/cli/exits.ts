@@ -18,7 +18,9 @@ export const exits = {
   lockLost: 75,
 } as const
 
-const byCode: Readonly<Partial<Record<ErrorCode, number>>> = {
+export type ExitsByCode = Readonly<Partial<Record<ErrorCode, number>>>
+
+const byCode: ExitsByCode = {
   COORD_NO_QUORUM: exits.noQuorum,
   COORD_CONNECTION_LOSS: exits.noQuorum,
   COORD_MAJORITY_LOST: exits.noQuorum,
@@ -32,7 +34,7 @@ const byCode: Readonly<Partial<Record<ErrorCode, number>>> = {
 /** A command was not written as it should be: what is wrong, and how it is written. */
 export class UsageError extends TypeError {}
 
-export function exitOf(error: unknown): number {
+export function exitOf(error: unknown, codes: ExitsByCode = byCode, otherwise: number = exits.error): number {
   if (error instanceof TypeError || error instanceof RangeError) return exits.usage
-  return error instanceof CoordError ? (byCode[error.code] ?? exits.error) : exits.error
+  return error instanceof CoordError ? (codes[error.code] ?? otherwise) : otherwise
 }

@@ -29,10 +29,8 @@ export function safeLines(text: string): string {
   return text.split('\n').map(safe).join('\n').replaceAll('\\\\', '\\')
 }
 
-export type Style = Parameters<typeof styleText>[0]
-
 /** Colours only where a terminal shows them. */
-export function styled(style: Style, text: string): string {
+export function styled(style: Parameters<typeof styleText>[0], text: string): string {
   const isPlain = process.stdout.isTTY !== true || (process.env['NO_COLOR'] ?? '') !== ''
   return isPlain ? text : styleText(style, text)
 }
@@ -53,6 +51,10 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   )
   return [styled('bold', lines[0] as string), ...lines.slice(1)].join('\n')
 }
+
+/** `1 node`, `2 nodes`. */
+export const plural = (count: number, one: string, many: string = `${one}s`): string =>
+  `${count} ${count === 1 ? one : many}`
 
 /** A time of day, with the date where it is another one. */
 export function timeText(at: number): string {

@@ -140,21 +140,15 @@ const namespaceIds = (pid: string): readonly number[] =>
 const hasVariable = (pid: number, name: string): boolean => `\0${read(`/proc/${pid}/environ`)}`.includes(`\0${name}=`)
 
 /** Empty if the process has ended, or belongs to another user. */
-function read(file: string): string {
+function read(file: string, how: (file: string, encoding: 'latin1') => string = readFileSync): string {
   try {
-    return readFileSync(file, 'latin1')
+    return how(file, 'latin1')
   } catch {
     return ''
   }
 }
 
-function readlink(file: string): string {
-  try {
-    return readlinkSync(file)
-  } catch {
-    return ''
-  }
-}
+const readlink = (file: string): string => read(file, readlinkSync)
 
 const isAlive = (pid: number): boolean => send(pid, 0)
 
