@@ -1,27 +1,33 @@
-/** Timers in the order of their time, and those of one time in the order in which they were set: a binary heap. */
+/** Timers in the order of their time, and those of one time in the order in which they were set. */
+import { Heap } from '../../base/heap.ts'
+
 export interface QueuedTimer {
   readonly at: number
   readonly number: number
   /** Undefined once it is cancelled. */
   callback: (() => void) | undefined
-  /** Its place in the heap; -1 once it is removed. */
-  place: number
+  isRemoved: boolean
 }
 
+const isBefore = (one: QueuedTimer, other: QueuedTimer): boolean =>
+  one.at < other.at || (one.at === other.at && one.number < other.number)
+
 export class TimerQueue {
-  readonly #heap: QueuedTimer[] = []
+  /** Also has removed timers, but never many more than others, and none at its top. */
+  readonly #heap = new Heap(isBefore)
   #count = 0
+  #size = 0
 
   /** The one that is due next. */
   get first(): QueuedTimer | undefined {
-    return this.#heap[0]
+    return this.#heap.first
   }
 
   add(at: number, callback: () => void): QueuedTimer {
     this.#count += 1
-    const timer = { at, number: this.#count, callback, place: this.#heap.length }
+    this.#size += 1
+    const timer = { at, number: this.#count, callback, isRemoved: false }
     this.#heap.push(timer)
-    this.#rise(timer)
     return timer
   }
 
@@ -33,46 +39,10 @@ export class TimerQueue {
   }
 
   remove(timer: QueuedTimer): void {
-    const { place } = timer
-    if (place === -1) return
-    timer.place = -1
-    const last = this.#heap.pop() as QueuedTimer
-    if (last === timer) return
-    this.#put(last, place)
-    this.#rise(last)
-    this.#sink(last)
+    if (timer.isRemoved) return
+    timer.isRemoved = true
+    this.#size -= 1
+    if (this.#heap.size > 2 * this.#size + 100) this.#heap.keep(({ isRemoved }) => !isRemoved)
+    while (this.#heap.first?.isRemoved === true) this.#heap.pop()
   }
-
-  #rise(timer: QueuedTimer): void {
-    while (timer.place > 0) {
-      const parent = this.#heap[(timer.place - 1) >> 1] as QueuedTimer
-      if (isBefore(parent, timer)) return
-      this.#swap(parent, timer)
-    }
-  }
-
-  #sink(timer: QueuedTimer): void {
-    for (;;) {
-      const left = this.#heap[2 * timer.place + 1]
-      const right = this.#heap[2 * timer.place + 2]
-      const child = right !== undefined && isBefore(right, left as QueuedTimer) ? right : left
-      if (child === undefined || isBefore(timer, child)) return
-      this.#swap(timer, child)
-    }
-  }
-
-  #swap(upper: QueuedTimer, lower: QueuedTimer): void {
-    const { place } = upper
-    this.#put(upper, lower.place)
-    this.#put(lower, place)
-  }
-
-  #put(timer: QueuedTimer, place: number): void {
-    this.#heap[place] = timer
-    timer.place = place
-  }
-}
-
-function isBefore(one: QueuedTimer, other: QueuedTimer): boolean {
-  return one.at < other.at || (one.at === other.at && one.number < other.number)
 }
