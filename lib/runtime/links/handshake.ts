@@ -4,8 +4,15 @@
  * neither replay nor reflect it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { Entropy } from '../../ports/entropy.ts'
-import { encodeHandshake, type Introduction, proofBytes } from '../../wire/handshake.ts'
+import { CoordError } from '../../base/errors.ts'
+import {
+  decodeHandshake,
+  encodeHandshake,
+  type HandshakeFrame,
+  handshakeBytesMax,
+  type Introduction,
+  proofBytes,
+} from '../../wire/handshake.ts'
 import { readBothWays } from './earlier-members.ts'
 
 /** A secret that no log, error or inspection shows. */
@@ -80,6 +87,8 @@ export function linkTag(dialer: Introduction, acceptor: Introduction): number {
   return tag >>> 0
 }
 
-export function newNonce(entropy: Entropy): Uint8Array {
-  return entropy.bytes(16)
+/** A frame from a peer that has proved nothing yet. Throws a CoordError if it cannot be read. */
+export function readHandshake(frame: Uint8Array): HandshakeFrame {
+  if (frame.length > handshakeBytesMax) throw new CoordError('COORD_PROTOCOL', 'too long for a handshake')
+  return decodeHandshake(frame)
 }

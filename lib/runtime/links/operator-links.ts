@@ -12,15 +12,13 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Entropy } from '../../ports/entropy.ts'
 import type { Connection, ConnectionHandlers } from '../../ports/transport.ts'
 import {
-  decodeHandshake,
   encodeHandshake,
   type HandshakeFrame,
-  handshakeBytesMax,
   type Introduction,
   protocolVersion,
   type Rejection,
 } from '../../wire/handshake.ts'
-import { newNonce, type Secrets } from './handshake.ts'
+import { readHandshake, type Secrets } from './handshake.ts'
 
 /** `ask`: questions and answers; `session`: a session of its own. */
 export type OperatorPurpose = 'ask' | 'session'
@@ -116,7 +114,7 @@ export function greetMember(connection: Connection, options: OperatorGreeting): 
 }
 
 function freshParts(entropy: Entropy): Pick<Introduction, 'version' | 'incarnation' | 'nonce'> {
-  return { version: protocolVersion, incarnation: entropy.bytes(16), nonce: newNonce(entropy) }
+  return { version: protocolVersion, incarnation: entropy.bytes(16), nonce: entropy.bytes(16) }
 }
 
 interface GreetingHandlers {
@@ -190,8 +188,7 @@ class Greeting {
     }
     let frame: HandshakeFrame
     try {
-      if (bytes.length > handshakeBytesMax) throw new CoordError('COORD_PROTOCOL', 'too long for a handshake')
-      frame = decodeHandshake(bytes)
+      frame = readHandshake(bytes)
     } catch (error) {
       if (!(error instanceof CoordError)) throw error
       this.reject('protocol')

@@ -25,7 +25,7 @@ import { type Introduction, protocolVersion } from '../../wire/handshake.ts'
 import type { EncodedMessage } from '../../wire/messages.ts'
 import type { MemberLimits } from '../limits.ts'
 import { LagAwareTimer } from '../machine/lag-aware-timer.ts'
-import { newNonce, type Secrets } from './handshake.ts'
+import type { Secrets } from './handshake.ts'
 import { type LinkHandlers, PeerLink, type Refusal } from './peer-link.ts'
 import { RejectedPeers } from './rejected-peers.ts'
 
@@ -301,11 +301,7 @@ export class PeerLinks {
     this.#closed = true
     this.#timer.cancel()
     for (const asking of this.#asking) asking.abort()
-    for (const target of this.#targets.values()) {
-      target.timer?.cancel()
-      target.dialing?.abort()
-    }
-    this.#targets.clear()
+    this.want([])
     for (const link of [...this.#links]) link.close('closing')
     await this.#listener?.close()
     await Promise.all(this.#pending)
@@ -352,7 +348,7 @@ export class PeerLinks {
       address,
       ...about(),
       incarnation: this.#incarnation,
-      nonce: newNonce(entropy),
+      nonce: entropy.bytes(16),
     }
     const link = new PeerLink(connection, dialed, introduction, secrets, limits, clock, handlers)
     this.#links.add(link)
