@@ -11,7 +11,7 @@ import type { DiagnosticName, Diagnostics } from './diagnostics.ts'
 
 /** The number of events that are kept: of the member and the application's processes, and of clients elsewhere. */
 export const eventsMax = 1000
-export const clientEventsMax = 200
+const clientEventsMax = 200
 /** A client chooses the names of its nodes. Longer paths are left out. */
 const pathLengthMax = 400
 
@@ -70,9 +70,9 @@ const readers: {
 
 export class EventLog {
   readonly #clock: Clock
-  readonly #events = new Last<OperatorEvent>(eventsMax)
+  readonly #events: OperatorEvent[] = []
   /** Clients that come and go do not displace the others. */
-  readonly #clientEvents = new Last<OperatorEvent>(clientEventsMax)
+  readonly #clientEvents: OperatorEvent[] = []
   #lastNumber = 0
   /** The names of the members that were linked, by id. */
   readonly #names = new Map<string, string>()
@@ -83,7 +83,7 @@ export class EventLog {
 
   /** The oldest event comes first. */
   list(): readonly OperatorEvent[] {
-    return [...this.#events.list(), ...this.#clientEvents.list()].sort((one, other) => one.number - other.number)
+    return [...this.#events, ...this.#clientEvents].sort((one, other) => one.number - other.number)
   }
 
   /** `isOfClient`: it is about a client elsewhere. */
@@ -99,7 +99,8 @@ export class EventLog {
     const channelKind = name.slice('embedded-coord:'.length) as OperatorEvent['kind'] | 'expiry'
     const kind = channelKind === 'expiry' ? 'session' : channelKind
     const events = isOfClient ? this.#clientEvents : this.#events
-    events.add({ number: this.#lastNumber, at: this.#clock.wallNow(), kind, ...told, text: oneLine(told.text) })
+    events.push({ number: this.#lastNumber, at: this.#clock.wallNow(), kind, ...told, text: oneLine(told.text) })
+    if (events.length > (isOfClient ? clientEventsMax : eventsMax)) events.shift()
   }
 
   /** Members may come and go under new ids for years. */
@@ -108,24 +109,5 @@ export class EventLog {
     this.#names.set(id, name)
     const [oldest] = this.#names.keys()
     if (this.#names.size > eventsMax && oldest !== undefined) this.#names.delete(oldest)
-  }
-}
-
-/** A list that keeps its last items. */
-class Last<T> {
-  readonly #max: number
-  #items: T[] = []
-
-  constructor(max: number) {
-    this.#max = max
-  }
-
-  add(item: T): void {
-    this.#items.push(item)
-    if (this.#items.length >= 2 * this.#max) this.#items = this.list()
-  }
-
-  list(): T[] {
-    return this.#items.slice(-this.#max)
   }
 }
