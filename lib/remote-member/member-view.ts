@@ -139,7 +139,7 @@ export function openByFirst(
   const early: unknown[] = []
   let closedBy: string | undefined
   const chosen: Channel = {
-    get bufferedBytes(): number {
+    get bufferedBytes(): number | undefined {
       return channel.bufferedBytes
     },
     open: (given) => {

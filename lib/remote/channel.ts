@@ -24,7 +24,7 @@ export interface ChannelHandlers {
 
 export interface Channel {
   /** Bytes that were sent but not written out, if known. */
-  readonly bufferedBytes: number
+  readonly bufferedBytes?: number | undefined
   /** Must be called once, in the turn in which the channel was obtained. */
   open(handlers: ChannelHandlers): void
   send(message: unknown): void

@@ -15,7 +15,6 @@ export function portChannel(port: MessagePort, isHeld = true): Channel {
     port.close()
   }
   return {
-    bufferedBytes: 0,
     open: (handlers) => {
       port.on('close', () => handlers.closed(closedBy ?? 'the other thread closed the channel'))
       port.on('messageerror', (error) => close(error.message))

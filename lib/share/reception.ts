@@ -57,7 +57,7 @@ export class Reception {
     if (this.#viewers.size === 0) return
     const view = this.#options.view()
     for (const [viewer, known] of this.#viewers)
-      if (viewer.bufferedBytes <= unreadBytesMax) viewer.send(this.#viewFor(known, view))
+      if ((viewer.bufferedBytes ?? 0) <= unreadBytesMax) viewer.send(this.#viewFor(known, view))
   }
 
   /** The highest level that all processes know which are here. */

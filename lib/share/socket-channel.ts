@@ -17,9 +17,6 @@ export function channelToHost(socket: Socket): Channel {
   const channel = frameChannel(new StreamConnection(socket, limits))
   let hasGreeted = false
   return {
-    get bufferedBytes(): number {
-      return channel.bufferedBytes
-    },
     open: (handlers) => channel.open(handlers),
     send: (message) => {
       channel.send(hasGreeted ? message : { ...(message as object), level: featureLevel })

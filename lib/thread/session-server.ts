@@ -83,10 +83,6 @@ class ApplicationChannel implements Channel {
     this.#mainTime = mainTime
   }
 
-  get bufferedBytes(): number {
-    return this.#channel.bufferedBytes
-  }
-
   open(handlers: ChannelHandlers): void {
     this.#speak = () => {
       const frame = { kind: 'calls', calls: [], received: this.#received, sentAt: this.#options.main.now() }
