@@ -88,7 +88,7 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
     this.#options = options
     this.#known = unknownView(name)
     this.metrics = metrics
-    this.#stalls = new StallWatch(options.clock, () => {})
+    this.#stalls = new StallWatch(options.clock)
     const { clock } = this.#stalls
     this.#clock = clock
     this.#beat()
@@ -277,9 +277,6 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
     signal.addEventListener('abort', close)
     channel.send(greeting)
     return {
-      get bufferedBytes(): number {
-        return channel.bufferedBytes
-      },
       open: (handlers) => {
         channel.open({
           clock: handlers.clock,

@@ -5,6 +5,7 @@
 import { messageOf } from '../base/errors.ts'
 import { dialMaxMsOf, redialMsOf, silenceMaxMsOf, unservedMaxMsOf, waitingMaxMsOf } from '../ports/client-silence.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
+import type { Entropy } from '../ports/entropy.ts'
 import { LagAwareTimer } from '../runtime/machine/lag-aware-timer.ts'
 import type { Channel } from './channel.ts'
 import type { CallFrame, Hello, MemberMessage, Welcome } from './protocol.ts'
@@ -17,8 +18,7 @@ export type Dial = (signal: AbortSignal, isSame: boolean, limitMs: number) => Pr
 
 export interface ContactOptions {
   readonly clock: Clock
-  /** In [0, 1). */
-  readonly random: () => number
+  readonly entropy: Entropy
   readonly dial: Dial
   /** Whether another member may have a quorum if this one has none, and may be asked instead. */
   readonly mayMove: boolean
@@ -29,7 +29,7 @@ export interface ContactOptions {
 /** The session, as its connection sees it. */
 export interface ContactSession {
   /** The first message on a new connection. */
-  greeting(): Hello
+  greeting(channel: Channel): Hello
   onMessage(message: MemberMessage): void
   onBroken(reason: string): void
   /** Sends a frame that requests an answer. */
@@ -181,7 +181,7 @@ export class MemberContact {
       },
       clock: this.#options.clock,
     })
-    channel.send(this.#session.greeting())
+    channel.send(this.#session.greeting(channel))
     this.hear()
   }
 
@@ -198,8 +198,8 @@ export class MemberContact {
     this.#timer.cancel()
     this.#session.onBroken(reason)
     if (this.#isRetired) return
-    const { clock, random } = this.#options
-    const pauseMs = redialMsOf(this.#failures, this.#session.leftMs()) * (0.5 + random() / 2)
+    const { clock, entropy } = this.#options
+    const pauseMs = redialMsOf(this.#failures, this.#session.leftMs()) * (0.5 + entropy.random() / 2)
     this.#redial = clock.setTimer(pauseMs, () => this.dial())
     this.#failures += 1
   }

@@ -34,7 +34,7 @@ export class StallWatch {
   totalMs = 0
 
   /** Calls `onStall` after each stall. */
-  constructor(clock: Clock, onStall: (ms: number) => void) {
+  constructor(clock: Clock, onStall: (ms: number) => void = () => {}) {
     this.#clock = clock
     this.#onStall = onStall
     this.clock = {
