@@ -2,7 +2,8 @@
  * The application's checks of new clients. A limited number runs at a time, and the others wait for their turn: after a restart, all
  * clients come back at once.
  */
-import type { Clock, Timer } from '../../lib/ports/clock.ts'
+import { inTime } from '../../lib/base/pause.ts'
+import type { Clock } from '../../lib/ports/clock.ts'
 
 export interface LoginLimits {
   /** How many are under way at a time. */
@@ -27,16 +28,9 @@ export class Logins {
   async run<T>(isWanted: () => boolean, login: () => Promise<T>): Promise<T | undefined> {
     if (this.#running >= this.#limits.loginsMax) await new Promise<void>((resolve) => this.#waiting.add(resolve))
     else this.#running += 1
-    let timer: Timer | undefined
     try {
-      if (!isWanted()) return undefined
-      const { loginTimeoutMs } = this.#limits
-      const late = new Promise<never>((_, reject) => {
-        timer = this.#clock.setTimer(loginTimeoutMs, () => reject(new Error(`no answer within ${loginTimeoutMs} ms`)))
-      })
-      return await Promise.race([login(), late])
+      return isWanted() ? await inTime(this.#clock, this.#limits.loginTimeoutMs, login()) : undefined
     } finally {
-      timer?.cancel()
       this.#next()
     }
   }

@@ -6,9 +6,11 @@
 
 import { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
-import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../lib/base/ambient.ts'
+import { clearInterval, setInterval } from '../../lib/base/ambient.ts'
 import { messageOf } from '../../lib/base/errors.ts'
+import { inTime } from '../../lib/base/pause.ts'
 import type { TlsOptions } from './limits.ts'
+import { timers } from './pause.ts'
 import { requireOwnName } from './peer-certificate.ts'
 
 /** Gives the certificates of now, for example by reading their files. */
@@ -58,7 +60,7 @@ export class Certificates {
 
   async #ask(): Promise<TlsOptions> {
     try {
-      const next = await inTime(async () => this.#source())
+      const next = await inTime(timers, answerTimeoutMs, Promise.resolve(this.#source()))
       if (this.#good === undefined || !isSame(this.#good, next)) {
         check(next)
         if (this.#certifiedName !== undefined) requireOwnName(next.cert, this.#certifiedName)
@@ -82,15 +84,6 @@ export class Certificates {
     this.#warned = reason
     this.#handlers.warning(`the function tls returned no new certificates, so the last ones stay in use: ${reason}`)
   }
-}
-
-function inTime<T>(ask: () => Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`no answer within ${answerTimeoutMs} ms`)), answerTimeoutMs)
-    ask()
-      .then(resolve, reject)
-      .finally(() => clearTimeout(timer))
-  })
 }
 
 /** Throws for what would shut the other members out, such as half a file, or let strangers in: no `ca` means every public one. */

@@ -1,8 +1,8 @@
 import { clearTimeout, setTimeout } from '../../lib/base/ambient.ts'
-import { pause as pauseBy } from '../../lib/base/pause.ts'
+import { pause as pauseBy, type Timers } from '../../lib/base/pause.ts'
 
-const timers = {
-  setTimer: (delayMs: number, callback: () => void) => {
+export const timers: Timers = {
+  setTimer: (delayMs, callback) => {
     const timer = setTimeout(callback, delayMs)
     return { cancel: () => clearTimeout(timer) }
   },

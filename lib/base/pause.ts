@@ -1,7 +1,7 @@
-/** Waits that end early when a signal aborts. */
+/** Waits that end early: when a signal aborts, or when their time is over. */
 import { onAbort } from './aborts.ts'
 
-interface Timers {
+export interface Timers {
   setTimer(delayMs: number, callback: () => void): { cancel(): void }
 }
 
@@ -19,6 +19,14 @@ export function pause(clock: Timers, ms: number, signal?: AbortSignal): Promise<
     }
     const timer = clock.setTimer(ms, done)
     const release = signal && onAbort(signal, done)
+  })
+}
+
+/** Settles as a promise does, but rejects after `ms`. */
+export function inTime<T>(clock: Timers, ms: number, waited: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(ms, () => reject(new Error(`no answer within ${ms} ms`)))
+    void waited.finally(() => timer.cancel()).then(resolve, reject)
   })
 }
 
