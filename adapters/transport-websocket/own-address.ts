@@ -27,9 +27,6 @@ export function isQuestion({ url = '' }: IncomingMessage): boolean {
   return url.endsWith(query)
 }
 
-/** What answered: this listener, another process, or nothing, as if the address is reachable only from outside. */
-type Answer = 'this' | 'another' | 'none'
-
 export interface OwnAddress {
   readonly address: string
   /** What the listener of this process answers. */
@@ -46,8 +43,8 @@ export interface OwnAddress {
 export async function waitUntilOwn(own: OwnAddress, waitMs: number, signal: AbortSignal): Promise<void> {
   const deadline = monotonicNow() + waitMs
   for (;;) {
-    const answers = await Promise.all(Array.from({ length: questions }, () => ask(own)))
-    if (!answers.includes('another')) return
+    const answers = await Promise.all(Array.from({ length: questions }, () => isAnother(own)))
+    if (!answers.includes(true)) return
     if (monotonicNow() >= deadline) throw new CoordError('COORD_ADDRESS_IN_USE', explain(own.address))
     own.waiting()
     await pause(retryMs, signal)
@@ -60,14 +57,15 @@ function explain(address: string): string {
   return `${address} also leads to another process, as behind a load balancer: set advertise to an address that leads to this process alone`
 }
 
-function ask({ address, token, tls }: OwnAddress): Promise<Answer> {
+/** Asks once whether another process answers. Perhaps nothing does, as if the address is reachable only from outside. */
+function isAnother({ address, token, tls }: OwnAddress): Promise<boolean> {
   const url = `${address.replace(/^ws/, 'http')}${query}`
   const send = url.startsWith('https:') ? httpsRequest : httpRequest
   return new Promise((resolve) => {
     const headers = { Connection: 'Upgrade', Upgrade: 'websocket' }
     const request = send(url, { ...tls, agent: false, headers })
     const timer = setTimeout(() => request.destroy(), answerTimeoutMs)
-    const settle = (answer: Answer): void => {
+    const settle = (answer: boolean): void => {
       clearTimeout(timer)
       resolve(answer)
       request.destroy()
@@ -77,17 +75,12 @@ function ask({ address, token, tls }: OwnAddress): Promise<Answer> {
       response.setEncoding('utf8').on('data', (part: string) => {
         if (text.length <= token.length) text += part
       })
-      response.on('error', () => settle('none'))
-      response.on('end', () => settle(answerOf(response.statusCode, text, token)))
+      response.on('error', () => settle(false))
+      // Behind a proxy, a web server may answer that is merely not set up to pass this path on; in a cluster it is a worker.
+      response.on('end', () => settle(response.statusCode === tokenStatus ? text !== token : cluster.isWorker))
     })
-    request.on('upgrade', () => settle(answerOf(undefined, '', token)))
-    request.on('error', () => settle('none'))
+    request.on('upgrade', () => settle(cluster.isWorker))
+    request.on('error', () => settle(false))
     request.end()
   })
-}
-
-/** Behind a proxy, a web server may answer that is merely not set up to pass this path on; in a cluster it is a worker. */
-function answerOf(status: number | undefined, text: string, token: string): Answer {
-  if (status === tokenStatus) return text === token ? 'this' : 'another'
-  return cluster.isWorker ? 'another' : 'none'
 }

@@ -5,6 +5,7 @@
  * A port that is taken is tried again for a while, since a supervisor that replaces a process starts the new one first.
  */
 import cluster from 'node:cluster'
+import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
 import { monotonicNow } from '../../lib/base/ambient.ts'
 import { CoordError } from '../../lib/base/errors.ts'
@@ -27,7 +28,10 @@ export async function openPort(
   const deadline = monotonicNow() + waitMs
   const where = `${host}:${port}`
   for (;;) {
-    const error = await tryToListen(server, host, port)
+    const error = await once(server.listen({ port, host, exclusive: true }), 'listening').then(
+      () => undefined,
+      (failure: NodeJS.ErrnoException) => failure,
+    )
     if (error === undefined) {
       noteOpened(server, host)
       return
@@ -46,18 +50,6 @@ function noteOpened(server: Server, host: string): void {
   opened.set(where, server)
   server.once('close', () => {
     if (opened.get(where) === server) opened.delete(where)
-  })
-}
-
-function tryToListen(server: Server, host: string, port: number): Promise<NodeJS.ErrnoException | undefined> {
-  return new Promise((resolve) => {
-    const onListening = (): void => settle(undefined)
-    const settle = (error: Error | undefined): void => {
-      server.off('listening', onListening).off('error', settle)
-      resolve(error)
-    }
-    server.on('listening', onListening).on('error', settle)
-    server.listen({ port, host, exclusive: true })
   })
 }
 
