@@ -47,7 +47,7 @@ export class Reception {
       greeted()
       const known = levelIn(first) ?? silentLevel
       if (greeting?.kind === 'look') this.#show(chosen, known)
-      else if (greeting === undefined) this.#open(chosen, known)
+      else if (greeting === undefined) this.#sessions.serve(chosen, () => this.#refusalOf(known) ?? everything)
       else this.#operators.serveChannel(chosen, greeting.purpose)
     })
   }
@@ -76,17 +76,6 @@ export class Reception {
     if (known >= level) return undefined
     const reason = `this process is of an earlier release, which cannot share this member any more: its store is at level ${level} of the state machine; deploy the newer release`
     return { kind: 'refused', code: 'COORD_PROTOCOL', reason }
-  }
-
-  #open(channel: Channel, known: number): void {
-    const refused = this.#refusalOf(known)
-    if (refused === undefined) {
-      this.#sessions.serve(channel, () => everything)
-      return
-    }
-    channel.open({ message: () => {}, closed: () => {} })
-    channel.send(refused)
-    channel.close(refused.reason)
   }
 
   #viewFor(known: number, view: MemberView): MemberView {
