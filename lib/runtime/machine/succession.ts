@@ -36,8 +36,6 @@ export interface SuccessionContext {
 
 /** In the message `gaveUp`, in place of an owner. */
 const sessionPrefix = 'session '
-/** From this level on, members know that message. */
-const levelOfGivenUp = 3
 /** How often this member looks whether the process that wrote a register lives. */
 const renewedCheckMs = 500
 const endedCheckMs = 10
@@ -206,7 +204,7 @@ export class Succession {
     const { options, peer, send } = this.#context
     while (!this.#closing.signal.aborted && !peer().status.serving) {
       for (const link of peer().zab.links.values())
-        if ((link.presence?.features ?? 0) >= levelOfGivenUp) send(link.peer.id, { type: 'gaveUp', owner })
+        if (link.presence !== undefined) send(link.peer.id, { type: 'gaveUp', owner })
       await pause(options.clock, renewedCheckMs, this.#closing.signal)
     }
   }
