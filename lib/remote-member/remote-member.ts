@@ -4,6 +4,7 @@
  */
 
 import { CoordError } from '../base/errors.ts'
+import { every } from '../base/later.ts'
 import { pause, unlessAborted } from '../base/pause.ts'
 import { type CoordMember, EnsembleMember } from '../coord/ensemble-member.ts'
 import { type Zxid, zxidZero } from '../core/zab/zxid.ts'
@@ -74,7 +75,7 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
   readonly #closing = new AbortController()
   /** Of this process. */
   readonly #stalls: StallWatch
-  #beatTimer: Timer | undefined
+  readonly #beats: Timer
   readonly #silenceTimer: LagAwareTimer
   #known: MemberView
   #isAnswering = false
@@ -91,7 +92,7 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
     this.#stalls = new StallWatch(options.clock)
     const { clock } = this.#stalls
     this.#clock = clock
-    this.#beat()
+    this.#beats = every(clock, beatMs, () => {})
     this.#silenceTimer = new LagAwareTimer(clock, () => this.#noteSilence())
     this.line = new MemberLine({
       clock,
@@ -257,7 +258,7 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
       }
     }
     this.#silenceTimer.cancel()
-    this.#beatTimer?.cancel()
+    this.#beats.cancel()
     settled()
   }
 
@@ -291,10 +292,6 @@ export class RemoteMember<Message extends { readonly kind: string } = never> imp
       send: (message) => channel.send(message),
       close: (reason) => channel.close(reason),
     }
-  }
-
-  #beat(): void {
-    this.#beatTimer = this.#clock.setTimer(beatMs, () => this.#beat())
   }
 
   #noteSilence(): void {

@@ -6,7 +6,7 @@ import { SharedLimit } from '../base/shared-limit.ts'
 import type { SessionDoor } from '../ports/session-link.ts'
 
 /** Bytes. Who has less than its share may have more: up to three times this in all, besides messages that arrive after that. */
-export const memberMemoryMax: number = 48 * 1024 * 1024
+const memberMemoryMax = 48 * 1024 * 1024
 
 const limits = new WeakMap<SessionDoor, SharedLimit>()
 

@@ -13,7 +13,7 @@ import { Coord, type CoordParts } from '../coord/coord.ts'
 import { RemoteMember } from '../remote-member/remote-member.ts'
 import { bootClock } from '../runtime/machine/boot-clock.ts'
 import { MemberMetrics } from '../runtime/metrics.ts'
-import { Pulse, pulseBytes } from './main-clock.ts'
+import { pulse, pulseBytes } from './main-clock.ts'
 import { MemberThread } from './member-thread.ts'
 import { errorOf, type Report, type ThreadData, UnloadedModule } from './messages.ts'
 import { movableOptions } from './movable-options.ts'
@@ -54,13 +54,13 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   const life = context.beginLife()
   const memory = new SharedArrayBuffer(pulseBytes)
   const intervalMs = Math.min(pulseMaxMs, stallAllowanceMs / pulsesPerAllowance)
-  const pulse = new Pulse(memory, clock, intervalMs, () => bootClock.suspendedMs)
+  const beats = pulse(memory, clock, intervalMs, () => bootClock.suspendedMs)
   const module = thread instanceof URL ? thread.href : undefined
   const ownMs = monotonicNow()
   // The order of these readings matters: the thread may estimate this thread's time too early, but never too late.
   const originMs = threadsNow() - ownMs
   const closed = (): void => {
-    pulse.stop()
+    beats.cancel()
     context.closed()
   }
   let runner: MemberThread

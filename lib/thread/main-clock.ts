@@ -6,6 +6,7 @@
  * main thread publishes how much it has added to its clock. If the other thread reads an old value, its times are too early, but
  * never too late.
  */
+import { every } from '../base/later.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 
 /** The size of two numbers: the last turn of the main thread's event loop, and the total time of suspensions. */
@@ -15,32 +16,16 @@ const [turnedAt, suspended] = [0, 1]
 export const toMicros = (ms: number): bigint => BigInt(Math.floor(ms * 1000))
 export const toMs = (micros: bigint): number => Number(micros) / 1000
 
-/** The main thread's side, which writes. */
-export class Pulse {
-  readonly #memory: BigInt64Array
-  readonly #clock: Clock
-  readonly #intervalMs: number
-  readonly #suspendedMs: () => number
-  #timer: Timer | undefined
-
-  constructor(memory: SharedArrayBuffer, clock: Clock, intervalMs: number, suspendedMs: () => number) {
-    this.#memory = new BigInt64Array(memory)
-    this.#clock = clock
-    this.#intervalMs = intervalMs
-    this.#suspendedMs = suspendedMs
-    this.#beat()
+/** The main thread's side, which writes until it is cancelled. */
+export function pulse(memory: SharedArrayBuffer, clock: Clock, intervalMs: number, suspendedMs: () => number): Timer {
+  const numbers = new BigInt64Array(memory)
+  const beat = (): void => {
+    const now = clock.now()
+    Atomics.store(numbers, suspended, toMicros(suspendedMs()))
+    Atomics.store(numbers, turnedAt, toMicros(now))
   }
-
-  stop(): void {
-    this.#timer?.cancel()
-  }
-
-  #beat(): void {
-    const now = this.#clock.now()
-    Atomics.store(this.#memory, suspended, toMicros(this.#suspendedMs()))
-    Atomics.store(this.#memory, turnedAt, toMicros(now))
-    this.#timer = this.#clock.setTimer(this.#intervalMs, () => this.#beat())
-  }
+  beat()
+  return every(clock, intervalMs, beat)
 }
 
 /** The member's side, which reads. */

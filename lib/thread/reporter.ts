@@ -1,5 +1,6 @@
 /** Tells the main thread how the member stands, and what happens in its thread. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { every, Later } from '../base/later.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DurationName } from '../ports/metrics.ts'
 import type { Channel } from '../remote/channel.ts'
@@ -26,12 +27,16 @@ export class Reporter {
   readonly #clock: Clock
   #member: Member | undefined
   #members: readonly MemberInfo[] = []
-  #isViewDue = false
+  readonly #nextView: Later
   #durations: (readonly [name: DurationName, seconds: number])[] = []
 
   constructor(clock: Clock, channel: Channel) {
     this.#clock = clock
     this.#channel = channel
+    this.#nextView = new Later(
+      (run) => clock.defer(run),
+      () => this.view(),
+    )
     for (const name of Object.keys(followed)) subscribe(name, this.#onDiagnosed)
   }
 
@@ -42,18 +47,13 @@ export class Reporter {
   follow(member: Member): void {
     this.#member = member
     member.metrics.onDuration((name, seconds) => this.#durations.push([name, seconds]))
-    this.#viewLater()
+    every(this.#clock, viewMs, () => this.view())
   }
 
   /** Shows a change at the end of this turn. */
   viewSoon(members: readonly MemberInfo[] = this.#members): void {
     this.#members = members
-    if (this.#isViewDue) return
-    this.#isViewDue = true
-    this.#clock.defer(() => {
-      this.#isViewDue = false
-      this.view()
-    })
+    this.#nextView.ask()
   }
 
   view(): void {
@@ -83,11 +83,4 @@ export class Reporter {
 
   readonly #onDiagnosed = (message: unknown, name: string | symbol): void =>
     this.report({ kind: 'diagnosed', name: name as DiagnosticName, message: message as object })
-
-  #viewLater(): void {
-    this.#clock.setTimer(viewMs, () => {
-      this.view()
-      this.#viewLater()
-    })
-  }
 }

@@ -61,10 +61,6 @@ export class SessionServer {
   serve(channel: Channel): void {
     this.#host.serve(new ApplicationChannel(channel, this.#options, () => this.#mainTime), () => everything)
   }
-
-  close(): void {
-    this.#host.close()
-  }
 }
 
 /** A channel to the application. It changes some messages by the rules above. */

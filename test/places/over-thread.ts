@@ -1,7 +1,7 @@
 /** Sessions at a member in another thread, which shares the clock here. */
 import type { DoorContext } from '../../lib/index.ts'
 import type { SessionDoor } from '../../lib/ports/session-link.ts'
-import { MainClock, Pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
+import { MainClock, pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
 import { SessionServer } from '../../lib/thread/session-server.ts'
 import { ThreadDoor } from '../../lib/thread/thread-door.ts'
 import { channelPair } from '../thread/threaded.ts'
@@ -11,7 +11,7 @@ const stallAllowanceMs = 1_000
 
 export function overThread({ clock, entropy, member, hosting }: DoorContext): SessionDoor {
   const memory = new SharedArrayBuffer(pulseBytes)
-  new Pulse(memory, clock, stallAllowanceMs / 5, () => 0)
+  pulse(memory, clock, stallAllowanceMs / 5, () => 0)
   let server: SessionServer | undefined
   return new ThreadDoor({
     clock,

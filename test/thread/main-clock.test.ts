@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { Clock } from '../../lib/ports/clock.ts'
 import { BootClock } from '../../lib/runtime/machine/boot-clock.ts'
 import { Random } from '../../lib/testing/random.ts'
-import { MainClock, Pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
+import { MainClock, pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
 
 /** A host that sleeps at times: its monotonic clock stops then, its uptime does not. */
 function sleepyHost() {
@@ -20,7 +20,7 @@ function sleepyHost() {
   }
   const clock = { now: () => own.now(), setTimer } as Clock
   const memory = new SharedArrayBuffer(pulseBytes)
-  new Pulse(memory, clock, 100, () => own.suspendedMs)
+  pulse(memory, clock, 100, () => own.suspendedMs)
   return { host, own, beat: () => beat(), seen: new MainClock(memory, () => host.awakeMs) }
 }
 

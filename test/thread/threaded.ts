@@ -10,7 +10,7 @@ import type { Channel, ChannelHandlers } from '../../lib/remote/channel.ts'
 import { VirtualProcess } from '../../lib/testing/process.ts'
 import { Random } from '../../lib/testing/random.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
-import { MainClock, Pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
+import { MainClock, pulse, pulseBytes } from '../../lib/thread/main-clock.ts'
 import { SessionServer } from '../../lib/thread/session-server.ts'
 import { ThreadDoor } from '../../lib/thread/thread-door.ts'
 
@@ -71,7 +71,7 @@ export class Threaded implements AsyncDisposable {
     this.app = new VirtualProcess('app', world.scheduler, { offsetMs: 5_000, rate: 1, timersFirst: true })
     const { clock } = this.app
     const memory = new SharedArrayBuffer(pulseBytes)
-    new Pulse(memory, clock, stallAllowanceMs / 5, () => 0)
+    pulse(memory, clock, stallAllowanceMs / 5, () => 0)
     const server = new SessionServer({
       hosting: coord.hosting,
       main: new MainClock(memory, () => clock.now()),

@@ -2,6 +2,7 @@
  * Shares the turns of the event loop among the sessions and streams that read at this member. Local reads need no I/O: without a limit, a
  * loop of them would block the event loop, and without shares, a few clients that never stop reading would keep all others waiting.
  */
+import { Later } from '../../base/later.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 /** A session or stream that had to stop reading. `pump` continues with its answers or events. */
@@ -14,7 +15,6 @@ const readsPerTurn = 1000
 const shareMin = 16
 
 export class ReadTurns {
-  readonly #clock: Pick<Clock, 'defer'>
   /** Whether the state may be read now. */
   readonly #isReadable: () => boolean
   /** In the order in which they go on. */
@@ -23,10 +23,13 @@ export class ReadTurns {
   #count = 0
   /** The `#count` at which the reader has to stop whose turn it is. */
   #shareEnd = readsPerTurn
-  #isNextDue = false
+  readonly #nextTurn: Later
 
   constructor(clock: Pick<Clock, 'defer'>, isReadable: () => boolean) {
-    this.#clock = clock
+    this.#nextTurn = new Later(
+      (run) => clock.defer(run),
+      () => this.#begin(),
+    )
     this.#isReadable = isReadable
   }
 
@@ -39,7 +42,7 @@ export class ReadTurns {
 
   /** The same without a later call. More reads than a share has are done where it has begun: they cannot be divided. */
   mayReadAtOnce(count: number = 1): boolean {
-    this.#callNext()
+    this.#nextTurn.ask()
     if (this.#count >= this.#shareEnd || !this.#isReadable()) return false
     this.#count += count
     return true
@@ -53,22 +56,15 @@ export class ReadTurns {
   /** Calls `pump` in the next turn. */
   continueNextTurn(reader: Reader): void {
     this.#waiting.add(reader)
-    this.#callNext()
+    this.#nextTurn.ask()
   }
 
   delete(reader: Reader): void {
     this.#waiting.delete(reader)
   }
 
-  #callNext(): void {
-    if (this.#isNextDue) return
-    this.#isNextDue = true
-    this.#clock.defer(() => this.#begin())
-  }
-
   /** Who is not reached keeps its place, and who has to stop again is the last one. */
   #begin(): void {
-    this.#isNextDue = false
     this.#count = 0
     const readers = [...this.#waiting]
     for (const [index, reader] of readers.entries()) {
@@ -80,6 +76,6 @@ export class ReadTurns {
       reader.pump()
     }
     this.#shareEnd = readsPerTurn
-    if (this.#waiting.size > 0) this.#callNext()
+    if (this.#waiting.size > 0) this.#nextTurn.ask()
   }
 }
