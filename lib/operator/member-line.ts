@@ -43,12 +43,13 @@ export class MemberLine implements OperatorLine {
     }
   }
 
+  /** Questions that are asked together share one channel. */
   async #open(): Promise<Asker> {
-    const known = await this.#asker?.catch(() => undefined)
+    const last = this.#asker
+    const known = await last?.catch(() => undefined)
     if (known !== undefined && !known.isClosed) return known
-    const asker = this.#dial()
-    this.#asker = asker
-    return asker
+    if (this.#asker === last) this.#asker = this.#dial()
+    return this.#asker as Promise<Asker>
   }
 
   async #dial(): Promise<Asker> {
