@@ -47,7 +47,7 @@ describe('the configuration node', () => {
     await using first = await serveZooKeeper(a, { port: 0 })
     const client = await ZkClient.connect(first.port)
     assert.deepEqual(served(await read(client, true)).filter(Boolean), [at(first)])
-    const second = await serveZooKeeper(b, { port: 0 })
+    await using second = await serveZooKeeper(b, { port: 0 })
     await ensemble.advance(2000)
     assert.ok((await read(client)).join('\n').includes(at(second)))
     assert.ok(client.takeEvents().includes(`changed ${node}`))
