@@ -1,7 +1,7 @@
 /** What the master of jobs and of tasks writes, computed from changes alone. */
 import assert from 'node:assert/strict'
 import { toJson } from '../../lib/recipes/context.ts'
-import { JobOrders } from '../../lib/recipes/earlier/job-orders.ts'
+import { JobOrders } from '../../lib/recipes/fallback/job-orders.ts'
 import { jobsPathsOf, withRecord } from '../../lib/recipes/jobs/jobs-tree.ts'
 import type { Times } from '../../lib/recipes/master.ts'
 import type { MirrorChange, MirrorNode } from '../../lib/recipes/mirror.ts'

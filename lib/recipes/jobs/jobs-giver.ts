@@ -2,7 +2,7 @@
 import { abortNow } from '../../base/aborts.ts'
 import type { RunningLimits } from '../assignment.ts'
 import { hasCode, insist, type RecipeContext, type RecipeSession } from '../context.ts'
-import { JobsMaster } from '../earlier/jobs-master.ts'
+import { JobsMaster } from '../fallback/jobs-master.ts'
 import { createFolder } from '../folders.ts'
 import type { Mastering } from '../worker.ts'
 import type { JobsPaths } from './jobs-tree.ts'

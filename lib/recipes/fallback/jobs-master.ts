@@ -1,6 +1,6 @@
 /**
- * Only for an upgrade: while a member of release 0.1.0 to d6cd491b may be in the ensemble, one of the workers gives out the jobs, as their master. Both never
- * do it at the same time: the state machine waits until the line of masters is empty. This file goes with the release after 0.2.0.
+ * Where no state machine gives out jobs, one of the workers does, as their master: on ZooKeeper's servers, and while a member of release
+ * d6cd491b may be in the ensemble. Both never do it at the same time: the state machine waits until the line of masters is empty.
  */
 import { canDecide } from '../../api/recipe-context.ts'
 import { pause } from '../../base/pause.ts'

@@ -1,8 +1,4 @@
 /**
- * Only for an upgrade: while a member of release 0.1.0 to d6cd491b may be in the ensemble, or a process of those works on the jobs, one of the workers assigns
- * them. After that, the state machine does (core/tree/desk/). This file goes with the release after 0.2.0,
- * and with it the groups, priorities and limits of `Board` (assignment.ts). Then `Judge` and `Orders` are one class.
- *
  * What the master of jobs has to write. A job is started only if it has no assignment: rather than moving an assignment of a worker that has
  * died, the master first writes the death down as a failure.
  */

@@ -1,6 +1,5 @@
 /**
- * Rate limits as releases through d6cd491b keep them. They go on so while a member of such a release may be in the ensemble, or where
- * servers of ZooKeeper are behind the client. This folder goes with the release after 0.2.0.
+ * Rate limits where no state machine decides them: on ZooKeeper's servers, and while a member of release d6cd491b may be in the ensemble.
  *
  * Each key has a node, `/limits/<name>/<key>`, with a time to live. A process that needs uses adds them to the node by compare-and-set,
  * if the uses of the last period leave room (rate-record.ts). One write serves all callers that wait in this process, and under load some
@@ -293,7 +292,7 @@ function retryAfterMs(counting: readonly Slice[], now: number, perMs: number): n
 }
 
 /** `coord.rateLimit(name, { limit, perMs })`: a key may be used `limit` times in any `perMs`, by all processes together. */
-export class EarlierRateLimit {
+export class FallbackRateLimit {
   readonly #context: RecipeContext
   readonly #folder: string
   readonly #options: RateLimitOptions

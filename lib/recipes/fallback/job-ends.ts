@@ -1,6 +1,5 @@
 /**
- * Only for an upgrade: how a job ends while a member of release 0.1.0 to d6cd491b may be in the ensemble. Each end is a transaction of its own.
- * After that, see jobs/job-writes.ts. This file goes with the release after 0.2.0.
+ * How a job ends where no state machine gives out jobs (jobs-master.ts): by a transaction of its own. Elsewhere, see jobs/job-writes.ts.
  */
 import type { MultiOperation } from '../../api/znodes.ts'
 import { hasCode, type Insisted, insist, isOutage, type RecipeContext, type RecipeSession } from '../context.ts'

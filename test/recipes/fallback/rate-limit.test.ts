@@ -1,11 +1,14 @@
 /** Rate limits as they go on while a member of an earlier release may be in the ensemble. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
-import { EarlierRateLimit } from '../../../lib/recipes/earlier/rate-limit.ts'
+import { FallbackRateLimit } from '../../../lib/recipes/fallback/rate-limit.ts'
 import { createTestEnsemble } from '../../places/place.ts'
 
-const limitOf = (coord: Pick<Coord<unknown>, 'recipeContext'>, name: string, options: typeof login): EarlierRateLimit =>
-  new EarlierRateLimit(coord.recipeContext(), name, options)
+const limitOf = (
+  coord: Pick<Coord<unknown>, 'recipeContext'>,
+  name: string,
+  options: typeof login,
+): FallbackRateLimit => new FallbackRateLimit(coord.recipeContext(), name, options)
 
 const login = { limit: 5, perMs: 60_000 }
 
