@@ -106,7 +106,7 @@ describe('storage-level', () => {
   describe('a commit that failed', () => {
     const faults: Fault[] = ['fails', 'fails after it was written']
     for (const fault of faults) {
-      it(`is unknown, and nothing is written after it: the batch ${fault}`, async () => {
+      it(`LG5: is unknown, and nothing is written after it: the batch ${fault}`, async () => {
         const db = new FaultyLevel()
         const storage = levelStorage(db)
         await storage.open()
@@ -165,7 +165,7 @@ describe('storage-level', () => {
   })
 
   describe('a store that another process uses', () => {
-    it('is COORD_STORE_LOCKED, and names the directory', async () => {
+    it('LG14: is COORD_STORE_LOCKED, and names the directory', async () => {
       await withDirectory(async (directory) => {
         const first = levelStorage(new ClassicLevel(directory))
         await first.open()
@@ -191,7 +191,7 @@ describe('storage-level', () => {
 
   describe('damage below LevelDB', () => {
     // It silently skips the damaged block of 32 KiB, and continues behind it.
-    it('a flipped bit in the middle of its write-ahead log is found', async () => {
+    it('LG8: a flipped bit in the middle of its write-ahead log is found', async () => {
       await withDirectory(async (directory) => {
         await write(new ClassicLevel(directory), ...manyChanges(1_000))
         await flipBit(directory, 0.5)
@@ -201,7 +201,7 @@ describe('storage-level', () => {
 
     const damagedFiles: { what: string; damage: (directory: string) => Promise<void> }[] = [
       { what: 'a flipped bit in its log', damage: (directory) => flipBitIn(directory, /^\d+\.log$/, 0.5) },
-      { what: 'a flipped bit in a table', damage: (directory) => flipBitIn(directory, /^\d+\.ldb$/, 0.4) },
+      { what: 'LG10: a flipped bit in a table', damage: (directory) => flipBitIn(directory, /^\d+\.ldb$/, 0.4) },
       { what: 'a flipped bit in its manifest', damage: (directory) => flipBitIn(directory, /^MANIFEST-\d+$/, 0.5) },
       { what: 'nonsense in CURRENT', damage: (directory) => writeFile(join(directory, 'CURRENT'), 'nonsense') },
       { what: 'an empty CURRENT', damage: (directory) => writeFile(join(directory, 'CURRENT'), '') },
@@ -359,7 +359,11 @@ function damageTests(): void {
         ])
       },
     },
-    { name: 'a record from before a truncation', message: /broken between 0x4 and 0x5/, inflict: putBack(record4) },
+    {
+      name: 'LG17: a record from before a truncation',
+      message: /broken between 0x4 and 0x5/,
+      inflict: putBack(record4),
+    },
     { name: 'a record that was purged', message: /broken between/, inflict: putBack('coord/log/0000000000000001') },
     { name: 'a missing value', message: /value is missing, or older or newer/, inflict: remove('coord/value/epoch') },
     {
@@ -391,7 +395,7 @@ function damageTests(): void {
     { name: 'a seal of an earlier moment', message: /broken between/, inflict: putBack('coord/seal') },
     { name: 'a missing seal', message: /broken between|differs from the seal/, inflict: remove('coord/seal') },
     {
-      name: 'a whole checkpoint missing',
+      name: 'LG12: a whole checkpoint missing',
       message: /checkpoint is missing/,
       inflict: (db) =>
         db.batch(

@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { dataBytesMax, errorCodes } from 'embedded-coord'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
+import { faultsIn, testsOfFaults, withTests } from './faults.ts'
 import { pages, root, textOf } from './pages.ts'
 
 /** The cells of all table rows of a page whose first cell is a name in code. */
@@ -117,20 +118,22 @@ describe('links', () => {
       assert.deepEqual(dead, [])
     })
   }
+})
 
-  it('name tests that there are, for every fault of a disk, of synchronization and of members', () => {
-    const ids = new Set<string>()
-    const rows = textOf('test/README.md').matchAll(
-      /^\| (?<id>(?:LG|SY|VO|MB)\d+) +\| [^|]+ \| \[[^\]]+\]\((?<file>[^)]+)\): (?<title>[^|]+?) *\|$/gm,
-    )
-    for (const [, id = '', file = '', title = ''] of rows) {
-      ids.add(id)
-      assert.ok(textOf(`test/${file}`).includes(title), `${id}: ${file} has no test '${title}'`)
-    }
+describe('the faults of disks, of synchronization and of members in test/README.md', () => {
+  const page = textOf('test/README.md')
+  const tests = testsOfFaults()
+
+  it('have a row and a test each; no test is of a fault that is not known', () => {
     // VO8, a process cloned with its memory, violates the assumptions (docs/GUARANTEES.md).
     const voters = range('VO', 9).filter((id) => id !== 'VO8')
     const expected = [...range('LG', 19), ...range('SY', 19), ...voters, ...range('MB', 15)]
-    assert.deepEqual([...ids], expected)
+    assert.deepEqual(faultsIn(page), expected)
+    assert.deepEqual([...tests.keys()].sort(), expected.sort())
+  })
+
+  it('name their tests as they are', () => {
+    assert.ok(page === withTests(page, tests), 'The page is outdated. Run: npx tsx test/docs/write-faults.ts')
   })
 })
 

@@ -8,7 +8,7 @@ const followerOf = (coords: readonly Coord<string>[]): Coord<string> =>
 
 describe('a damaged store', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {
-    it(`is repaired from the peers under a fresh id, and its member votes again (bit at ${at})`, async () => {
+    it(`LG8: is repaired from the peers under a fresh id, and its member votes again (bit at ${at})`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 21, durable: true, valueEncoding: 'utf8' })
       const [a] = ensemble.coords
       for (let index = 0; index < 20; index += 1) await ensemble.until(a.create(`/n-${index}`, 'x'.repeat(50)))
@@ -80,7 +80,7 @@ describe('a store that lacks what its member acknowledged', () => {
     assert.equal((await back.getChildren('/')).children.length, 26)
   })
 
-  it('does not vote with a stale peer that remembers, and so no acknowledged write is lost', async () => {
+  it('LG15: does not vote with a stale peer that remembers, and so no acknowledged write is lost', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 32, durable: true, joinTimeoutMs: 5_000 })
     const victim = ensemble.coords.find((coord) => coord.member.role === 'follower') as Coord
     const leader = ensemble.coords.find((coord) => coord.member.role === 'leader') as Coord

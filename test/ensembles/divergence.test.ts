@@ -46,7 +46,7 @@ describe('a member whose state is not that of the others', () => {
   })
 
   for (const role of ['follower', 'leader']) {
-    it(`is told, serves nobody, is repaired, and goes on with its sessions and watches: a ${role}`, async () => {
+    it(`SY19: is told, serves nobody, is repaired, and goes on with its sessions and watches: a ${role}`, async () => {
       await using ensemble = await create(71)
       const wrong = inRole(role, ensemble)
       const sound = ensemble.coords.find((coord) => coord !== wrong) as Coord<string>
@@ -81,7 +81,7 @@ describe('a member whose state is not that of the others', () => {
     })
   }
 
-  it('says so while it lasts, and is settled by a voter that comes back', async () => {
+  it('SY19: says so while it lasts, and is settled by a voter that comes back', async () => {
     await using ensemble = await create(72)
     const wrong = inRole('follower', ensemble)
     const others = ensemble.coords.filter((coord) => coord !== wrong)

@@ -107,7 +107,7 @@ describe('faults of a test ensemble', () => {
     assert.ok(await leader.exists('/kept'))
   })
 
-  it('a member whose disk is full takes part in nothing, and comes back once there is space', async () => {
+  it('LG7: a member whose disk is full takes part in nothing, and comes back once there is space', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, durable: true, valueEncoding: 'utf8' })
     const follower = followerOf(ensemble.coords)
     const leader = leaderOf(ensemble.coords)

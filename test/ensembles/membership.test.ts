@@ -179,7 +179,7 @@ describe('transferLeadership()', () => {
 })
 
 describe('canStop()', () => {
-  it('is false where those who stay would be no quorum', async () => {
+  it('VO4: is false where those who stay would be no quorum', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 11 })
     const [a, b, c] = ensemble.coords
     assert.equal(await ensemble.until(a.canStop()), true)
@@ -347,7 +347,7 @@ describe('members without memory', () => {
     assert.equal(a.state, 'lost')
   })
 
-  it('of which all founders end at once found anew; who still holds the ensemble of before says so, and joins', async () => {
+  it('VO5: of which all founders end at once found anew; who still holds the ensemble of before says so, and joins', async () => {
     await using ensemble = await createTestEnsemble<number>({ size: 3, voters: 3, seed: 23 })
     const d = await ensemble.join()
     await ensemble.until(d.create('/x'))

@@ -29,7 +29,7 @@ describe('an ensemble of which a majority forgot', () => {
   })
   after(() => rm(folder, { recursive: true, force: true }))
 
-  it('is founded anew with what its best survivor exports: as another one, with larger tokens', async () => {
+  it('VO5: is founded anew with what its best survivor exports: as another one, with larger tokens', async () => {
     const file = join(folder, 'best.snapshot')
     const world = new World({
       seed: 1,

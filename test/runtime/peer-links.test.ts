@@ -304,7 +304,7 @@ describe('the links of a member', () => {
     }
   })
 
-  it('refuse a process that runs with a copy of the store of a linked member, and take it once that one has ended', async () => {
+  it('LG15: refuse a process that runs with a copy of the store of a linked member, and take it once that one has ended', async () => {
     for (const dialer of ['the copy', 'the member'] as const) {
       const neighbourhood = new Neighbourhood(1)
       const { scheduler } = neighbourhood

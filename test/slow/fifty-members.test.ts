@@ -4,7 +4,7 @@ import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
 
 describe('a fleet of fifty', () => {
-  it('has five voters and forty-five observers, who write and read as the others do', async () => {
+  it('MB12: has five voters and forty-five observers, who write and read as the others do', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 5, seed: 27 })
     const [a] = ensemble.coords
     const joining = Array.from({ length: 47 }, (_, index) => ensemble.join({ name: `fleet-${index}` }))

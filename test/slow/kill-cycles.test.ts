@@ -35,7 +35,7 @@ async function kill(script: string, ensemble: number, count: number): Promise<Fl
 }
 
 describe('durable members under kill -9', () => {
-  it(`lose no acknowledged write in ${cycles} cycles`, async () => {
+  it(`LG1: lose no acknowledged write in ${cycles} cycles`, async () => {
     using bundle = await Bundle.of(['test/process/app.ts'])
     const shares = Array.from({ length: ensembles }, (_, index) => Math.floor((cycles + index) / ensembles))
     const fleets = await Promise.all(

@@ -47,7 +47,7 @@ describe('a rolling deploy of members in memory', () => {
       }
     }))
 
-  it(`of five loses nothing while one more is killed at any time, in ${rounds(1)} rounds`, () =>
+  it(`VO3: of five loses nothing while one more is killed at any time, in ${rounds(1)} rounds`, () =>
     withFleet(5, async (fleet) => {
       const random = new Prng(seed, 'kills')
       for (let round = 0; round < rounds(1); round++) {

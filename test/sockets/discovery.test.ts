@@ -103,7 +103,7 @@ describe('a member that discovers the others', () => {
     })
   })
 
-  it('never founds, however many of them find each other, and says what it saw', async () => {
+  it('MB8: never founds, however many of them find each other, and says what it saw', async () => {
     await using world = new World()
     const ports = await freePorts(3)
     const peers = async (): Promise<readonly string[]> => ports.map(addressAt)

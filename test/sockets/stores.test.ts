@@ -132,7 +132,7 @@ describe('a durable member', () => {
   })
 
   for (const lost of [/^CURRENT$/, /^MANIFEST-/, /^\d+\.(?:log|ldb)$/]) {
-    it(`that lost the files ${lost} of its database is repaired by the others under a fresh id`, async () => {
+    it(`LG11: that lost the files ${lost} of its database is repaired by the others under a fresh id`, async () => {
       await expectRepaired(
         (folder) => new ClassicLevel(folder),
         (folder) => {
@@ -142,7 +142,7 @@ describe('a durable member', () => {
     }).timeout(120_000)
   }
 
-  it('whose database lost the end of its log, which had been synced, is told by the others, and begins anew', async () => {
+  it('LG9: whose database lost the end of its log, which had been synced, is told by the others, and begins anew', async () => {
     await using world = new World()
     const options = founders(await freePorts(3)).map((one) => ({ ...one, folder: world.folder() }))
     const start = ({ folder, ...one }: (typeof options)[number]): Promise<Coord> =>
@@ -163,7 +163,7 @@ describe('a durable member', () => {
     assert.equal((await back.getChildren('/')).children.length, 31)
   }).timeout(120_000)
 
-  it('is refused the store of a member of another name', async () => {
+  it('LG13: is refused the store of a member of another name', async () => {
     await using world = new World()
     const folder = world.folder()
     const coord = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
@@ -212,7 +212,7 @@ describe('a durable member', () => {
 })
 
 describe('a durable member of another ensemble', () => {
-  it('does not join: it says which ensembles they are', async () => {
+  it('LG13: does not join: it says which ensembles they are', async () => {
     await using world = new World()
     const [one, two, three] = await freePorts(3)
     const folder = world.folder()

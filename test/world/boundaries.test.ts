@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { crashesOf, tell, troublesOf } from './boundaries.ts'
 
 describe('a crash at a storage boundary', () => {
-  it('loses nothing that was acknowledged, and takes no epoch back', async () => {
+  it('LG19: loses nothing that was acknowledged, and takes no epoch back', async () => {
     const whole = await tell()
     // The story has every kind of write.
     for (const mark of ['sync.truncated', 'sync.installed', 'log.trimmed', 'transfer.done'])
@@ -17,7 +17,7 @@ describe('a crash at a storage boundary', () => {
     }
   }).timeout(60_000)
 
-  it('of a disk that fails there, and its process lives, neither', async () => {
+  it('LG7: of a disk that fails there, and its process lives, neither', async () => {
     const troubles = troublesOf(await tell())
     const step = Math.floor(troubles.length / 5)
     for (let index = 1; index < troubles.length; index += step) {

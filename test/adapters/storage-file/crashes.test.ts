@@ -13,11 +13,11 @@ describe('storage-file, at operations on its files', () => {
     assert.ok(runs > 30, `${runs} runs`)
   })
 
-  it('survives a failure, and goes on when it is opened again', async () => {
+  it('LG4, LG5: survives a failure, and goes on when it is opened again', async () => {
     await failAtEach(5, false)
   })
 
-  it('survives a full disk, and goes on when there is room', async () => {
+  it('LG7: survives a full disk, and goes on when there is room', async () => {
     await fillAtEach(17)
   })
 })

@@ -6,7 +6,7 @@ import { Model, plain, record, script } from './model.ts'
 import { nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
 
 describe('damage to a store of files', () => {
-  it('is found wherever a bit flips, or changes nothing', async () => {
+  it('LG8: is found wherever a bit flips, or changes nothing', async () => {
     const { found, harmless } = await flipBits(29)
     assert.ok(found > 200 && harmless > 100, `${found} found, ${harmless} without effect`)
   })
@@ -24,7 +24,7 @@ describe('damage to a store of files', () => {
     }
   })
 
-  it('is found when a file is missing, unless it is a mark, or prepared', async () => {
+  it('LG11: is found when a file is missing, unless it is a mark, or prepared', async () => {
     const { disk, state } = await finishedDisk()
     const { journals } = listingOf(disk.list())
     for (const name of disk.list()) {
@@ -41,7 +41,7 @@ describe('damage to a store of files', () => {
     }
   })
 
-  it('is found when a file is of another store, or of another moment', async () => {
+  it('LG17: is found when a file is of another store, or of another moment', async () => {
     const { disk, state } = await finishedDisk()
     const { disk: other } = await finishedDisk()
     for (const name of disk.list()) {

@@ -322,7 +322,7 @@ describe('storage-file', () => {
   })
 
   describe('a store that is in use', () => {
-    it('is COORD_STORE_LOCKED, and names the directory; it is free when that is closed', async () => {
+    it('LG14: is COORD_STORE_LOCKED, and names the directory; it is free when that is closed', async () => {
       await withDirectory(async (directory) => {
         const first = new FileStorage(directory, { segmentBytes })
         await first.open()
@@ -434,7 +434,7 @@ describe('storage-file', () => {
       })
     })
 
-    it('is found out by its files where no lock reaches, and is not taken back', async () => {
+    it('LG14: is found out by its files where no lock reaches, and is not taken back', async () => {
       await withDirectory(async (directory) => {
         const unlocked = (): Storage =>
           new GuardedStorage(

@@ -71,7 +71,7 @@ const without = (list: readonly MemberRecord[], other: readonly MemberRecord[]):
   list.filter((member) => !other.includes(member))
 
 describe('the seats that an ensemble gives away by itself', () => {
-  it('pass on one at a time, from one that failed, or to a founder; else they only fill', () => {
+  it('MB10: pass on one at a time, from one that failed, or to a founder; else they only fill', () => {
     let passed = 0
     let filled = 0
     for (const { configuration, attendance, presence } of situations) {

@@ -25,6 +25,7 @@ import type { Scenario } from './scenario.ts'
 export const configuration: readonly Scenario[] = [
   {
     origin: 'hashicorp/raft#476, #477, #526',
+    shows: 'VO2',
     title: 'the promise of a process that is no voter counts for nothing',
     mutants: ['M51'],
     play() {
@@ -57,6 +58,7 @@ export const configuration: readonly Scenario[] = [
   },
   {
     origin: 'etcd#20995',
+    shows: 'MB5',
     title: 'a voter that was replaced while it was away learns that, and commits nothing with those it knew',
     play() {
       const world = worldOf([...durable(3), namesake('x', 'c')])
@@ -83,6 +85,7 @@ export const configuration: readonly Scenario[] = [
   },
   {
     origin: 'etcd#10998; ZOOKEEPER-2865',
+    shows: 'MB7, MB13',
     title: 'who crashes while its seat changes hands is with the old or the new configuration, and catches up',
     play() {
       for (let ms = 0; ms < 60; ms += 4) {
@@ -114,6 +117,7 @@ export const configuration: readonly Scenario[] = [
   },
   {
     origin: 'hashicorp/raft: membership',
+    shows: 'MB14',
     title: 'a configuration that was never committed is taken back with the log that it stood in',
     mutants: ['X4'],
     play() {
@@ -154,6 +158,7 @@ export const configuration: readonly Scenario[] = [
   },
   {
     origin: 'embedded-coord, seed 30956',
+    shows: 'MB2',
     title: 'two voters that are both to lose their seats do not pass leadership to each other for ever',
     mutants: ['X74', 'X75'],
     play() {
@@ -183,6 +188,7 @@ export const configuration: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB3',
     title: 'an ensemble elects without a voter that is to lose its vote and is ahead',
     play() {
       let met = 0

@@ -8,6 +8,7 @@ import type { Scenario } from './scenario.ts'
 export const durability: readonly Scenario[] = [
   {
     origin: 'Jepsen: NATS 2.12.1; etcd#14370',
+    shows: 'LG2',
     title: 'what was acknowledged survives a power cut of all at once',
     mutants: ['M29a', 'M29b'],
     play() {
@@ -24,6 +25,7 @@ export const durability: readonly Scenario[] = [
   },
   {
     origin: 'Jepsen: NATS 2.12.1',
+    shows: 'LG3',
     title: 'a crash of one voter and a partition of another lose nothing and split nothing',
     mutants: ['M9', 'M38'],
     play() {
@@ -48,6 +50,7 @@ export const durability: readonly Scenario[] = [
   },
   {
     origin: 'PostgreSQL fsyncgate; ATC 2020',
+    shows: 'LG4',
     title: 'a member whose sync fails acknowledges nothing of it, and stops',
     mutants: ['M29a', 'M29b'],
     play() {
@@ -67,6 +70,7 @@ export const durability: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4882',
+    shows: 'LG6',
     title: 'after a disk error the log has no hole: the member starts over from its disk',
     mutants: ['M29a', 'M18b'],
     play() {
@@ -107,6 +111,7 @@ export const durability: readonly Scenario[] = [
   },
   {
     origin: 'TigerBeetle, recovering; DISC 2017',
+    shows: 'VO1',
     title: 'a voter that forgot, and a voter that has not heard of it, do not elect without those who remember',
     mutants: ['M46'],
     play() {
@@ -131,6 +136,7 @@ export const durability: readonly Scenario[] = [
   },
   {
     origin: 'Vespa, rolling restarts',
+    shows: 'VO3',
     title: 'members that forget may be restarted one after the other, under load',
     play() {
       const world = worldOf(volatile(3), { latencyMs: 5, isChoppy: true })
@@ -154,6 +160,7 @@ export const durability: readonly Scenario[] = [
     },
   },
   {
+    shows: 'VO7',
     title: 'a voter that was only stopped for minutes is the same one',
     play() {
       const world = worldOf(volatile(3))

@@ -63,6 +63,7 @@ export const founding: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB9',
     title: 'founding refuses founders with different lists',
     play() {
       const specs = durable(3).map((spec) =>

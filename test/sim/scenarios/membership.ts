@@ -77,6 +77,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB10',
     title: 'seats stay as they are on the side of fewer voters, although its leader has all observers',
     play() {
       for (let seed = 1; seed <= 2; seed += 1) {
@@ -97,6 +98,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'VO6',
     title:
       'a voter without a disk is no quorum when the two that have one are down, and serves with the first that is back',
     play() {
@@ -117,6 +119,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB11',
     title: 'all four that leave at the same moment may go, the leader among them or not',
     play() {
       for (let seed = 1; seed <= 5; seed += 1) {
@@ -145,6 +148,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB11',
     title: 'five that become one by crashes serve nobody, and lose nothing',
     play() {
       const world = worldOf(specsOf(5, 0, always))
@@ -160,6 +164,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB15',
     title: 'addresses of a member change by one entry: it is the same one, with its seat',
     play() {
       for (const isDurable of [true, false]) {
@@ -254,6 +259,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB4',
     title:
       'a member that was removed while it was cut off learns that when it is back, and disturbs nobody, however often it comes',
     play() {
@@ -283,6 +289,7 @@ export const membership: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB6',
     title: 'a member that was removed and leads hands over first, without an election',
     play() {
       for (let seed = 1; seed <= 3; seed += 1) {

@@ -19,6 +19,7 @@ import type { Scenario } from './scenario.ts'
 
 export const names: readonly Scenario[] = [
   {
+    shows: 'VO9',
     title: 'an ensemble seats a member that forgot in the place of its predecessor',
     play() {
       const world = worldOf(volatile(3))
@@ -86,6 +87,7 @@ export const names: readonly Scenario[] = [
     },
   },
   {
+    shows: 'MB9',
     title: 'an ensemble listens to nobody of another ensemble',
     play() {
       // Two ensembles of one founder each see each other; their histories are unrelated.
@@ -110,6 +112,7 @@ export const names: readonly Scenario[] = [
   },
   {
     origin: 'raft-dev 2015',
+    shows: 'MB1',
     title: 'two successors of one voter never have quorums that do not meet',
     play() {
       for (let seed = 1; seed <= 8; seed += 1) {
@@ -140,6 +143,7 @@ export const names: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-2184, ZOOKEEPER-2164',
+    shows: 'MB15',
     title: 'the same address with another id is another member: it waits until its predecessor is certainly gone',
     mutants: ['X28'],
     play() {

@@ -5,6 +5,8 @@
 export interface Scenario {
   /** Where such a bug was reported. */
   readonly origin?: string
+  /** The ids of the faults in test/README.md that it shows, as in 'MB7, MB13'. */
+  readonly shows?: string
   /** What must hold. */
   readonly title: string
   readonly mutants?: readonly string[]

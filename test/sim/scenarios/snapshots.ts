@@ -12,6 +12,7 @@ const noTail = { entries: 0, bytes: 0 }
 export const snapshots: readonly Scenario[] = [
   {
     origin: 'ZOOKEEPER-2872',
+    shows: 'SY9',
     title: 'a snapshot that did not come to its end never counts',
     mutants: ['M25'],
     isLong: true,
@@ -35,6 +36,7 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-3642, ZOOKEEPER-3104',
+    shows: 'SY10',
     title: 'a snapshot is durable before NEWLEADER is acknowledged, and what follows it fits',
     mutants: ['X62'],
     play() {
@@ -54,6 +56,7 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4352',
+    shows: 'SY13',
     title: 'a newcomer gets a snapshot where the log begins with one',
     mutants: ['M28'],
     play() {
@@ -78,6 +81,7 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-2846, ZOOKEEPER-3526',
+    shows: 'SY14',
     title: 'where the first entry that a follower lacks is gone, it gets a snapshot and not a DIFF',
     mutants: ['M28'],
     play() {
@@ -90,6 +94,7 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-3144, ZOOKEEPER-3249',
+    shows: 'SY11',
     title: 'the data, counters and times of nodes are the same after a snapshot as after the log',
     mutants: ['M44a'],
     play() {
@@ -138,6 +143,7 @@ export const snapshots: readonly Scenario[] = [
     },
   },
   {
+    shows: 'SY18',
     title: 'a synchronization sends one snapshot to several learners at once, and to who comes late the next one',
     isLong: true,
     play() {

@@ -12,6 +12,7 @@ import type { Scenario } from './scenario.ts'
 export const synchronization: readonly Scenario[] = [
   {
     origin: 'ZOOKEEPER-3023',
+    shows: 'SY1',
     title:
       'a follower that crashes at any moment of a DIFF has a prefix of its leader, and loses nothing that it acknowledged',
     mutants: ['M19', 'M21'],
@@ -21,6 +22,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4394',
+    shows: 'SY16',
     title: 'what is proposed and committed between NEWLEADER and UPTODATE is applied once, in order',
     mutants: ['X12'],
     play() {
@@ -39,6 +41,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4643',
+    shows: 'SY2',
     title: 'the current epoch is durable only after the log that it vouches for',
     mutants: ['M35'],
     play() {
@@ -59,6 +62,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4646',
+    shows: 'SY3',
     title: 'NEWLEADER is acknowledged only when the log is durable: a power cut right after it loses nothing',
     mutants: ['M19'],
     play() {
@@ -103,6 +107,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4685',
+    shows: 'SY4',
     title: 'an acknowledgement of entries before that of NEWLEADER neither counts nor confuses',
     mutants: ['X15'],
     play() {
@@ -144,6 +149,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4712, ZOOKEEPER-4541',
+    shows: 'SY5',
     title: 'a write that an earlier role asked for means nothing in the next one',
     play() {
       // A follower loses its leader while NEWLEADER is being written, and follows the same one again.
@@ -163,6 +169,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-1489, ZOOKEEPER-1156',
+    shows: 'SY6',
     title: 'a tail that was never committed is cut from the disk, and gone after a restart',
     mutants: ['M16', 'M18b', 'M17'],
     play() {
@@ -178,6 +185,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-2845',
+    shows: 'SY6',
     title: 'a tail that was never committed is cut from memory: its owner does not serve or spread it',
     mutants: ['M18a', 'M16'],
     play() {
@@ -199,6 +207,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-3701',
+    shows: 'SY7',
     title: 'a member whose disk fails in a truncation stops, and has cut or not when it is back',
     mutants: ['M18b'],
     play() {
@@ -216,6 +225,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-5094',
+    shows: 'SY8',
     title: 'a link that dies in the middle of a truncation leaves memory and disk alike',
     mutants: ['M18a', 'M18b'],
     play() {
@@ -232,6 +242,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-4925',
+    shows: 'SY12',
     title: 'whoever was synchronized while entries came in leads later without a hole',
     mutants: ['M21'],
     play() {
@@ -254,6 +265,7 @@ export const synchronization: readonly Scenario[] = [
   },
   {
     origin: 'ZOOKEEPER-962',
+    shows: 'SY15',
     title: 'a follower with entries of an epoch that its leader never saw is cut to what they share',
     mutants: ['M16', 'M18a'],
     play() {
@@ -346,6 +358,7 @@ export const synchronization: readonly Scenario[] = [
     },
   },
   {
+    shows: 'SY17',
     title: 'a synchronization never applies a proposal after a gap',
     play() {
       const world = worldOf(durable(3), {}, { without: ['PossibleMessages'] })

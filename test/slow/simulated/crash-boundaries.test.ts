@@ -7,7 +7,7 @@ import { crashesOf, tell, troublesOf } from '../../world/boundaries.ts'
 const some = <T>(all: readonly T[]): readonly T[] => sampled(all, Math.min(parts, 3))
 
 describe('a crash at every storage boundary', () => {
-  it('loses nothing that was acknowledged, and takes no epoch back', async () => {
+  it('LG16: loses nothing that was acknowledged, and takes no epoch back', async () => {
     const crashes = some(crashesOf(await tell()))
     for (const crash of crashes) assert.ok((await tell({ crash })).hasHappened)
     console.log(`      ${crashes.length} crashes`)

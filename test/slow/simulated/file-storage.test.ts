@@ -8,7 +8,7 @@ describe('storage-file, at every operation on its files', () => {
     await crashAtEach(1, 5)
   })
 
-  it('survives another crash at every operation of the opening after it', async () => {
+  it('LG16: survives another crash at every operation of the opening after it', async () => {
     const runs = await crashTwice(1, 1)
     assert.ok(runs > 3_000, `${runs} runs`)
   })
