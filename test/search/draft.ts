@@ -26,8 +26,6 @@ const kinds = allInvariants()
   .filter((invariant) => !ofWholeRuns.has(invariant.constructor.name))
   .map((invariant) => invariant.constructor as new () => Invariant)
 
-export const searchedInvariants: readonly string[] = [...kinds.map(({ name }) => name), 'EqualStates', 'Marks']
-
 /** By hook, indices of its invariants. */
 const listeners = new Map(
   hooks.map((hook) => [

@@ -53,10 +53,6 @@ export class Network {
     return this.isBlocked(a, b) || this.isBlocked(b, a)
   }
 
-  hasLink(a: VirtualMember, b: VirtualMember): boolean {
-    return this.#links.get(keyOf(a, b))?.isOpen === true
-  }
-
   /** Opens every possible link. Called after starts, resets and healing. */
   dialAll(): void {
     const { members } = this.#world

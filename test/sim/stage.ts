@@ -14,7 +14,7 @@ export function worldOf(
   return new CoreWorld({ ...defaultOptions, seed: 1, sessionTimeoutsMs: [30_000], members, ...more }, watching)
 }
 
-export const durable = (count: number): MemberSpec[] => specsOf(count, 0, () => true)
+export const durable = (founders: number, joiners = 0): MemberSpec[] => specsOf(founders, joiners, () => true)
 export const volatile = (count: number): MemberSpec[] => specsOf(count, 0, () => false)
 
 /** A member that reports another one's name. */
@@ -33,6 +33,12 @@ export function startAndServe(world: CoreWorld): SimMember {
     'serves',
   )
   return world.leader as SimMember
+}
+
+/** Starts all, as `startAndServe` does. A world of fewer than five has fewer others. */
+export function leaderAndOthers(world: CoreWorld): [SimMember, SimMember, SimMember, SimMember, SimMember] {
+  const leader = startAndServe(world)
+  return [leader, ...others(world, leader)] as ReturnType<typeof leaderAndOthers>
 }
 
 /** Starts the first `count`. */
@@ -67,6 +73,18 @@ export function submitAt(world: CoreWorld, member: SimMember, count: number): vo
       member.host.write({ type: 'create', path: '/s-', data: undefined, mode: 'persistent-sequential' })
     if (!isSent()) world.runFor(1000, isSent)
   }
+}
+
+/** Runs until the member has the answer to this write. */
+export function performAt(world: CoreWorld, { host }: SimMember, write: Parameters<typeof host.write>[0]): void {
+  host.write(write)
+  assert.ok(world.runFor(3000, () => !host.isWaiting))
+}
+
+/** Runs until the member has opened a session. */
+export function openAt(world: CoreWorld, { host }: SimMember, timeoutMs: number): void {
+  host.openSession(timeoutMs)
+  assert.ok(world.runFor(3000, () => !host.isWaiting))
 }
 
 export function isolate(world: CoreWorld, member: SimMember, from: readonly SimMember[] = others(world, member)): void {

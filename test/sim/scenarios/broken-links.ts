@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import type { CoreWorld } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { specsOf } from '../specs.ts'
-import { durable, epochIn, isolate, others, startAndServe, worldOf, writeAt } from '../stage.ts'
+import { durable, epochIn, isolate, leaderAndOthers, others, startAndServe, worldOf, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 /** Sessions outlive this: the silence of a link, and the patience of its ends. */
 const rescuedMs = 8000
@@ -25,34 +25,31 @@ export const brokenLinks: readonly Scenario[] = [
   {
     title: 'of three voters, the one that reaches both others leads',
     mutants: ['K1'],
-    play() {
-      for (let seed = 1; seed <= 3; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const leader = startAndServe(world)
-        const [cutOff, between] = others(world, leader) as [SimMember, SimMember]
-        writeAt(world, cutOff)
-        isolate(world, cutOff, [leader])
-        world.runFor(3000)
-        assert.ok(!isServed(cutOff))
-        assert.ok(world.runFor(rescuedMs - 3000, () => world.isServing()))
-        assert.equal(world.leader?.name, between.name)
-        writeAt(world, cutOff)
-        const epoch = epochIn(world)
-        world.runFor(30_000)
-        assert.equal(epochIn(world), epoch)
-        // After any election, too.
-        between.crash()
-        world.runFor(3000)
-        between.start()
-        assert.ok(world.runFor(rescuedMs, () => world.isServing()))
-        settle(world)
-      }
-    },
+    play: forSeeds(3, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [leader, cutOff, between] = leaderAndOthers(world)
+      writeAt(world, cutOff)
+      isolate(world, cutOff, [leader])
+      world.runFor(3000)
+      assert.ok(!isServed(cutOff))
+      assert.ok(world.runFor(rescuedMs - 3000, () => world.isServing()))
+      assert.equal(world.leader?.name, between.name)
+      writeAt(world, cutOff)
+      const epoch = epochIn(world)
+      world.runFor(30_000)
+      assert.equal(epochIn(world), epoch)
+      // After any election, too.
+      between.crash()
+      world.runFor(3000)
+      between.start()
+      assert.ok(world.runFor(rescuedMs, () => world.isServing()))
+      settle(world)
+    }),
   },
   {
     title: 'an observer that does not reach the leader gets one that it reaches, although a voter is down',
     play() {
-      const world = worldOf(specsOf(5, 1, () => true))
+      const world = worldOf(durable(5, 1))
       const leader = startAndServe(world)
       const [down, ...rest] = others(world, leader).filter(({ name }) => name !== 'f') as [SimMember, ...SimMember[]]
       const observer = world.member('f')
@@ -103,9 +100,8 @@ export const brokenLinks: readonly Scenario[] = [
     title: 'the leader stays while members restart, synchronize for long, or are removed',
     mutants: ['K3', 'K4', 'K5'],
     play() {
-      const world = worldOf(specsOf(3, 2, () => true))
-      const leader = startAndServe(world)
-      const [voter, , newcomer, removed] = others(world, leader) as [SimMember, SimMember, SimMember, SimMember]
+      const world = worldOf(durable(3, 2))
+      const [leader, voter, , newcomer, removed] = leaderAndOthers(world)
       const epoch = epochIn(world)
       for (let round = 0; round < 10; round += 1) {
         for (const member of [voter, newcomer]) {

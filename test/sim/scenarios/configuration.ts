@@ -10,10 +10,12 @@ import {
   durable,
   foundersOf,
   isolate,
+  leaderAndOthers,
   namesake,
   others,
   relist,
   startAndServe,
+  startFounders,
   submitAt,
   volatile,
   votersOf,
@@ -21,6 +23,7 @@ import {
   writeAt,
 } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const configuration: readonly Scenario[] = [
   {
@@ -34,11 +37,8 @@ export const configuration: readonly Scenario[] = [
       const [a, b] = world.members.slice(0, 3).filter((member) => member !== old) as [SimMember, SimMember]
       writeAt(world, a, 2)
       old.crash()
-      for (const [from, to] of [
-        [a, b],
-        [b, a],
-      ] as const)
-        world.network.hold(from, to, 'ackEpoch')
+      world.network.hold(a, b, 'ackEpoch')
+      world.network.hold(b, a, 'ackEpoch')
       assert.ok(world.runFor(3000, () => world.network.isHolding(a, b) || world.network.isHolding(b, a)))
       world.runFor(1500)
       const isBeyond = (member: SimMember): boolean => {
@@ -46,11 +46,8 @@ export const configuration: readonly Scenario[] = [
         return role?.name === 'leading' && role.phase !== 'discovery'
       }
       assert.ok(!world.members.some(isBeyond))
-      for (const [from, to] of [
-        [a, b],
-        [b, a],
-      ] as const)
-        world.network.release(from, to)
+      world.network.release(a, b)
+      world.network.release(b, a)
       assert.ok(world.runFor(5000, () => world.leader !== undefined))
       old.start()
       settle(world)
@@ -63,8 +60,7 @@ export const configuration: readonly Scenario[] = [
     play() {
       const world = worldOf([...durable(3), namesake('x', 'c')])
       const [a, b, c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
+      startFounders(world, 3)
       writeAt(world, a, 2)
       isolate(world, c, [a, b, x])
       assert.ok(world.runFor(5000, () => world.isServing([a, b])))
@@ -120,72 +116,65 @@ export const configuration: readonly Scenario[] = [
     shows: 'MB14',
     title: 'a configuration that was never committed is taken back with the log that it stood in',
     mutants: ['X4'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf([...durable(3), namesake('x', 'c')], { seed })
-        const [a, b, c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
-        for (const member of [a, b, c]) member.start()
-        assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
-        const leader = world.leader as SimMember
-        const mates = [a, b, c].filter((member) => member !== leader) as [SimMember, SimMember]
-        const gone = leader === c ? undefined : c
-        if (gone === undefined) continue
-        const spare = mates.find((member) => member !== gone) as SimMember
-        writeAt(world, leader, 2)
-        gone.crash()
-        world.network.hold(leader, spare, 'propose')
-        world.runFor(50)
-        x.start()
-        // When the leader dies, only its own log has the change.
-        const isPending = (): boolean => leader.peer?.zab.configurations.pending !== undefined
-        const reached = world.runFor(6000, isPending)
-        leader.crash()
-        x.crash()
-        world.network.release(leader, spare)
-        gone.start()
-        assert.ok(world.runFor(8000, () => world.isServing([spare, gone])))
-        writeAt(world, spare, 2)
-        leader.start()
-        assert.ok(world.runFor(5000, () => world.isServing([spare, gone, leader])))
-        assert.deepEqual([...votersOf(leader)], [...votersOf(spare)])
-        if (reached) assert.ok(world.marks.has('sync.truncated'))
-        x.start()
-        world.runFor(3000)
-        gone.crash()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf([...durable(3), namesake('x', 'c')], { seed })
+      const [a, b, c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
+      const leader = startFounders(world, 3)
+      const mates = [a, b, c].filter((member) => member !== leader) as [SimMember, SimMember]
+      const gone = leader === c ? undefined : c
+      if (gone === undefined) return
+      const spare = mates.find((member) => member !== gone) as SimMember
+      writeAt(world, leader, 2)
+      gone.crash()
+      world.network.hold(leader, spare, 'propose')
+      world.runFor(50)
+      x.start()
+      // When the leader dies, only its own log has the change.
+      const isPending = (): boolean => leader.peer?.zab.configurations.pending !== undefined
+      const reached = world.runFor(6000, isPending)
+      leader.crash()
+      x.crash()
+      world.network.release(leader, spare)
+      gone.start()
+      assert.ok(world.runFor(8000, () => world.isServing([spare, gone])))
+      writeAt(world, spare, 2)
+      leader.start()
+      assert.ok(world.runFor(5000, () => world.isServing([spare, gone, leader])))
+      assert.deepEqual([...votersOf(leader)], [...votersOf(spare)])
+      if (reached) assert.ok(world.marks.has('sync.truncated'))
+      x.start()
+      world.runFor(3000)
+      gone.crash()
+      settle(world)
+    }),
   },
   {
     origin: 'embedded-coord, seed 30956',
     shows: 'MB2',
     title: 'two voters that are both to lose their seats do not pass leadership to each other for ever',
     mutants: ['X74', 'X75'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const leader = startAndServe(world)
-        const [other, third] = others(world, leader) as [SimMember, SimMember]
-        // Neither then has another member to hand over to.
-        if (seed % 2 === 0) third.crash()
-        const codes: (string | undefined)[] = []
-        for (const member of [leader, other]) {
-          const add = [{ name: member.name, role: 'observer' as const }]
-          member.ask({ kind: 'change', add, remove: [], seats: undefined }, ({ code }) => codes.push(code))
-        }
-        assert.ok(
-          world.runFor(8000, () => codes.length === 2),
-          `seed ${seed}: both are answered`,
-        )
-        // Without the third member, no voter would remain.
-        const isAlone = !third.isUp
-        assert.deepEqual(codes.filter(Boolean), isAlone ? ['COORD_NEW_CONFIG_NO_QUORUM'] : [])
-        assert.deepEqual([...votersOf(leader)], [isAlone ? leader.id : third.id])
-        assert.ok(world.history.terms <= 6, `${world.history.terms} terms`)
-        third.start()
-        settle(world)
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [leader, other, third] = leaderAndOthers(world)
+      // Neither then has another member to hand over to.
+      if (seed % 2 === 0) third.crash()
+      const codes: (string | undefined)[] = []
+      for (const member of [leader, other]) {
+        const add = [{ name: member.name, role: 'observer' as const }]
+        member.ask({ kind: 'change', add, remove: [], seats: undefined }, ({ code }) => codes.push(code))
       }
-    },
+      assert.ok(
+        world.runFor(8000, () => codes.length === 2),
+        `seed ${seed}: both are answered`,
+      )
+      // Without the third member, no voter would remain.
+      const isAlone = !third.isUp
+      assert.deepEqual(codes.filter(Boolean), isAlone ? ['COORD_NEW_CONFIG_NO_QUORUM'] : [])
+      assert.deepEqual([...votersOf(leader)], [isAlone ? leader.id : third.id])
+      assert.ok(world.history.terms <= 6, `${world.history.terms} terms`)
+      third.start()
+      settle(world)
+    }),
   },
   {
     shows: 'MB3',
@@ -193,10 +182,7 @@ export const configuration: readonly Scenario[] = [
     play() {
       let met = 0
       for (let seed = 1; seed <= 10; seed += 1) {
-        const world = worldOf(
-          specsOf(3, 1, () => true),
-          { seed, seats: 3 },
-        )
+        const world = worldOf(durable(3, 1), { seed, seats: 3 })
         const leader = startAndServe(world)
         const newcomer = world.member('d')
         const [keeper, loser] = others(world, leader).filter((member) => member !== newcomer) as [SimMember, SimMember]
@@ -256,35 +242,26 @@ export const configuration: readonly Scenario[] = [
     origin: 'a rule of this library',
     title: 'no follower concludes a commit that the leader may still take back with a change of the configuration',
     mutants: ['C7'],
-    play() {
-      for (let seed = 1; seed <= 3; seed += 1) {
-        const world = worldOf(
-          specsOf(1, 2, () => true),
-          { seed, seats: 3 },
-        )
-        world.startAll()
-        const [leader, ...newcomers] = world.members as [SimMember, ...SimMember[]]
-        const isGrowing = (): boolean =>
-          votersOf(leader).length === 3 && leader.peer?.zab.configurations.active.length === 2
-        assert.ok(world.runFor(10_000, isGrowing))
-        // They get what the leader proposes, and it hears nothing of them.
-        for (const newcomer of newcomers) world.network.block(newcomer, leader)
-        assert.ok(world.runFor(20_000, () => votersOf(leader).length === 1))
-        world.network.heal()
-        settle(world)
-      }
-    },
+    play: forSeeds(3, (seed) => {
+      const world = worldOf(durable(1, 2), { seed, seats: 3 })
+      world.startAll()
+      const [leader, ...newcomers] = world.members as [SimMember, ...SimMember[]]
+      const isGrowing = (): boolean =>
+        votersOf(leader).length === 3 && leader.peer?.zab.configurations.active.length === 2
+      assert.ok(world.runFor(10_000, isGrowing))
+      // They get what the leader proposes, and it hears nothing of them.
+      for (const newcomer of newcomers) world.network.block(newcomer, leader)
+      assert.ok(world.runFor(20_000, () => votersOf(leader).length === 1))
+      world.network.heal()
+      settle(world)
+    }),
   },
   {
     title: 'an ensemble changes the list of founders, one address at a time',
     play() {
-      const world = worldOf(
-        specsOf(3, 1, () => true),
-        { seats: 3 },
-      )
+      const world = worldOf(durable(3, 1), { seats: 3 })
       const [a, b, c, d] = world.members as [SimMember, SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
+      startFounders(world, 3)
       const list = [b, c, d].map(({ spec }) => spec.address)
       for (const member of [b, c, d]) {
         relist(member, list)
@@ -303,7 +280,7 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble grows a list of one founder to three, and shrinks it again',
     play() {
-      const world = worldOf(specsOf(1, 2, () => true))
+      const world = worldOf(durable(1, 2))
       startAndServe(world)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       for (const founders of [[a, b, c], [a]]) {
@@ -329,11 +306,10 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble makes a member of one version wait for the others before it evaluates as they cannot',
     play() {
-      const specs = specsOf(3, 1, () => true).map((spec) => ({ ...spec, features: spec.name === 'c' ? 1 : 2 }))
+      const specs = durable(3, 1).map((spec) => ({ ...spec, features: spec.name === 'c' ? 1 : 2 }))
       const world = worldOf(specs)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
+      startFounders(world, 3)
       const level = (): number | undefined => a.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
       assert.equal(level(), 1)
@@ -353,7 +329,7 @@ export const configuration: readonly Scenario[] = [
     title: 'an ensemble keeps to what a voter knows that is down while the others are deployed',
     play() {
       for (const down of [0, 1, 2]) {
-        const world = worldOf(specsOf(3, 0, () => true).map((spec) => ({ ...spec, features: 1 })))
+        const world = worldOf(durable(3).map((spec) => ({ ...spec, features: 1 })))
         startAndServe(world)
         const away = world.members[down] as SimMember
         const rest = others(world, away)
@@ -375,7 +351,7 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble takes a level when no process of an earlier release shares a member any more',
     play() {
-      const specs = specsOf(3, 0, () => true).map((spec) => ({
+      const specs = durable(3).map((spec) => ({
         ...spec,
         levelOfSharers: spec.name === 'c' ? 3 : undefined,
       }))
@@ -396,7 +372,7 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble takes in a member that processes of an earlier release may share, and that knows its level',
     play() {
-      const specs = specsOf(1, 1, () => true).map((spec) => ({
+      const specs = durable(1, 1).map((spec) => ({
         ...spec,
         levelOfSharers: spec.name === 'b' ? 3 : undefined,
       }))
@@ -415,7 +391,7 @@ export const configuration: readonly Scenario[] = [
     title: 'an ensemble keeps to what its observers know: one that is deployed last goes on serving',
     mutants: ['X91'],
     play() {
-      const specs = specsOf(3, 1, () => true).map((spec) => ({ ...spec, features: 1 }))
+      const specs = durable(3, 1).map((spec) => ({ ...spec, features: 1 }))
       const world = worldOf(specs, { seats: 3 })
       startAndServe(world)
       const observer = world.member('d')
@@ -434,27 +410,25 @@ export const configuration: readonly Scenario[] = [
     origin: 'found by the seeded world',
     title: 'the only voter can go, although it leads: one of those who stay gets a vote before',
     mutants: ['Y7'],
-    play() {
-      for (let seed = 1; seed <= 10; seed += 1) {
-        const world = worldOf(volatile(3), { seed })
-        const leader = startAndServe(world)
-        writeAt(world, leader, 3)
-        let answers = 0
-        const answered = ({ code }: MembershipOutcome): void => {
-          assert.equal(code, undefined)
-          answers += 1
-        }
-        leader.ask({ kind: 'change', add: [], remove: [], seats: 1 }, answered)
-        assert.ok(world.runFor(10_000, () => answers === 1 && votersOf(leader).length === 1))
-        const voter = world.leader as SimMember
-        assert.deepEqual(votersOf(voter), [voter.id])
-        voter.ask({ kind: 'close' }, answered)
-        assert.ok(world.runFor(10_000, () => answers === 2))
-        voter.crash()
-        const stay = others(world, voter)
-        assert.ok(world.runFor(10_000, () => world.isServing(stay)))
-        for (const member of stay) writeAt(world, member)
+    play: forSeeds(10, (seed) => {
+      const world = worldOf(volatile(3), { seed })
+      const leader = startAndServe(world)
+      writeAt(world, leader, 3)
+      let answers = 0
+      const answered = ({ code }: MembershipOutcome): void => {
+        assert.equal(code, undefined)
+        answers += 1
       }
-    },
+      leader.ask({ kind: 'change', add: [], remove: [], seats: 1 }, answered)
+      assert.ok(world.runFor(10_000, () => answers === 1 && votersOf(leader).length === 1))
+      const voter = world.leader as SimMember
+      assert.deepEqual(votersOf(voter), [voter.id])
+      voter.ask({ kind: 'close' }, answered)
+      assert.ok(world.runFor(10_000, () => answers === 2))
+      voter.crash()
+      const stay = others(world, voter)
+      assert.ok(world.runFor(10_000, () => world.isServing(stay)))
+      for (const member of stay) writeAt(world, member)
+    }),
   },
 ]

@@ -2,8 +2,20 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { MemberSpec, SimMember } from '../sim-member.ts'
-import { durable, isolate, others, startAndServe, submitAt, volatile, votersOf, worldOf, writeAt } from '../stage.ts'
+import {
+  durable,
+  isolate,
+  leaderAndOthers,
+  others,
+  startAndServe,
+  submitAt,
+  volatile,
+  votersOf,
+  worldOf,
+  writeAt,
+} from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const durability: readonly Scenario[] = [
   {
@@ -11,62 +23,55 @@ export const durability: readonly Scenario[] = [
     shows: 'LG2',
     title: 'what was acknowledged survives a power cut of all at once',
     mutants: ['M29a', 'M29b'],
-    play() {
-      for (let seed = 1; seed <= 12; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 6 })
-        startAndServe(world)
-        for (const member of world.members) submitAt(world, member, 5)
-        world.runFor(seed * 2)
-        for (const member of world.members) member.crash()
-        world.startAll()
-        settle(world)
-      }
-    },
+    play: forSeeds(12, (seed) => {
+      const world = worldOf(durable(3), { seed, diskMs: 6 })
+      startAndServe(world)
+      for (const member of world.members) submitAt(world, member, 5)
+      world.runFor(seed * 2)
+      for (const member of world.members) member.crash()
+      world.startAll()
+      settle(world)
+    }),
   },
   {
     origin: 'Jepsen: NATS 2.12.1',
     shows: 'LG3',
     title: 'a crash of one voter and a partition of another lose nothing and split nothing',
     mutants: ['M9', 'M38'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf(durable(4), { seed, diskMs: 4 })
-        const leader = startAndServe(world)
-        const [crashed, cut, last] = others(world, leader) as [SimMember, SimMember, SimMember]
-        writeAt(world, last, 2)
-        crashed.crash()
-        isolate(world, cut)
-        submitAt(world, leader, 4)
-        world.runFor(6000)
-        assert.equal(world.leader, undefined)
-        isolate(world, leader)
-        world.runFor(1000)
-        crashed.start()
-        world.runFor(6000)
-        world.network.heal()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf(durable(4), { seed, diskMs: 4 })
+      const [leader, crashed, cut, last] = leaderAndOthers(world)
+      writeAt(world, last, 2)
+      crashed.crash()
+      isolate(world, cut)
+      submitAt(world, leader, 4)
+      world.runFor(6000)
+      assert.equal(world.leader, undefined)
+      isolate(world, leader)
+      world.runFor(1000)
+      crashed.start()
+      world.runFor(6000)
+      world.network.heal()
+      settle(world)
+    }),
   },
   {
     origin: 'PostgreSQL fsyncgate; ATC 2020',
     shows: 'LG4',
     title: 'a member whose sync fails acknowledges nothing of it, and stops',
     mutants: ['M29a', 'M29b'],
-    play() {
-      for (let seed = 1; seed <= 8; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 5 })
-        const leader = startAndServe(world)
-        const victim = seed % 2 === 0 ? leader : (others(world, leader)[0] as SimMember)
-        writeAt(world, leader, 2)
-        victim.failNextCommit()
-        submitAt(world, leader, 4)
-        world.runFor(3000, () => !victim.isUp)
-        for (const member of world.members) member.crash()
-        world.startAll()
-        settle(world)
-      }
-    },
+    play: forSeeds(8, (seed) => {
+      const world = worldOf(durable(3), { seed, diskMs: 5 })
+      const leader = startAndServe(world)
+      const victim = seed % 2 === 0 ? leader : (others(world, leader)[0] as SimMember)
+      writeAt(world, leader, 2)
+      victim.failNextCommit()
+      submitAt(world, leader, 4)
+      world.runFor(3000, () => !victim.isUp)
+      for (const member of world.members) member.crash()
+      world.startAll()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-4882',
@@ -76,8 +81,7 @@ export const durability: readonly Scenario[] = [
     play() {
       for (let seed = 1; seed <= 8; seed += 1) {
         const world = worldOf(durable(3), { seed, diskMs: 3 })
-        const leader = startAndServe(world)
-        const [victim, other] = others(world, leader) as [SimMember, SimMember]
+        const [leader, victim, other] = leaderAndOthers(world)
         victim.failNextCommit()
         submitAt(world, other, 5)
         world.runFor(2000, () => !victim.isUp)
@@ -164,8 +168,7 @@ export const durability: readonly Scenario[] = [
     title: 'a voter that was only stopped for minutes is the same one',
     play() {
       const world = worldOf(volatile(3))
-      const leader = startAndServe(world)
-      const [stopped, other] = others(world, leader) as [SimMember, SimMember]
+      const [leader, stopped, other] = leaderAndOthers(world)
       const { id } = stopped
       stopped.pause()
       world.runFor(600_000)

@@ -7,53 +7,58 @@ import type { CoreWorld } from '../core-world.ts'
 import { Prng } from '../prng.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { specsOf } from '../specs.ts'
-import { durable, epochIn, isolate, others, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import {
+  durable,
+  epochIn,
+  isolate,
+  leaderAndOthers,
+  others,
+  startAndServe,
+  submitAt,
+  worldOf,
+  writeAt,
+} from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const election: readonly Scenario[] = [
   {
     origin: 'ZOOKEEPER-1154, ZOOKEEPER-917',
     title: 'of two voters the one with the longer log leads, and the tail is kept',
     mutants: ['X61'],
-    play() {
-      for (let seed = 1; seed <= 8; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const leader = startAndServe(world)
-        const [long, short] = others(world, leader) as [SimMember, SimMember]
-        writeAt(world, long, 2)
-        isolate(world, short)
-        world.runFor(3000)
-        writeAt(world, long, 3)
-        leader.crash()
-        world.network.heal()
-        assert.ok(world.runFor(5000, () => world.isServing([long, short])))
-        assert.equal(world.leader, long)
-        settle(world)
-      }
-    },
+    play: forSeeds(8, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [leader, long, short] = leaderAndOthers(world)
+      writeAt(world, long, 2)
+      isolate(world, short)
+      world.runFor(3000)
+      writeAt(world, long, 3)
+      leader.crash()
+      world.network.heal()
+      assert.ok(world.runFor(5000, () => world.isServing([long, short])))
+      assert.equal(world.leader, long)
+      settle(world)
+    }),
   },
   {
     origin: 'the Zab paper',
     title: 'a longer log of an earlier epoch does not lead: the others had given its tail up',
     mutants: ['M3'],
-    play() {
-      for (let seed = 1; seed <= 3; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const old = startAndServe(world)
-        const rest = others(world, old)
-        writeAt(world, old, 2)
-        isolate(world, old)
-        submitAt(world, old, 2)
-        assert.ok(world.runFor(10_000, () => world.leader !== old && world.isServing(rest)))
-        for (const member of world.members) member.crash()
-        world.network.heal()
-        world.startAll()
-        assert.ok(world.runFor(10_000, () => world.isServing()))
-        assert.notEqual(world.leader, old)
-        settle(world)
-      }
-    },
+    play: forSeeds(3, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const old = startAndServe(world)
+      const rest = others(world, old)
+      writeAt(world, old, 2)
+      isolate(world, old)
+      submitAt(world, old, 2)
+      assert.ok(world.runFor(10_000, () => world.leader !== old && world.isServing(rest)))
+      for (const member of world.members) member.crash()
+      world.network.heal()
+      world.startAll()
+      assert.ok(world.runFor(10_000, () => world.isServing()))
+      assert.notEqual(world.leader, old)
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-2307',
@@ -62,8 +67,7 @@ export const election: readonly Scenario[] = [
     play() {
       for (let steps = 1; steps <= 20; steps += 2) {
         const world = worldOf(durable(3), { seed: steps, diskMs: 20 })
-        const leader = startAndServe(world)
-        const [voter] = others(world, leader) as [SimMember]
+        const [leader, voter] = leaderAndOthers(world)
         leader.crash()
         voter.crashAfterSteps = steps
         world.runFor(300)
@@ -78,28 +82,25 @@ export const election: readonly Scenario[] = [
     origin: 'a rule of this library',
     title: 'a would-be leader that crashes just after its own promise never uses that epoch again',
     mutants: ['M7b'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const old = startAndServe(world)
-        const [a, b] = others(world, old) as [SimMember, SimMember]
-        const before = epochIn(world)
-        world.network.hold(a, b, 'newEpoch')
-        world.network.hold(b, a, 'newEpoch')
-        old.crash()
-        const promisedBy = ({ disk }: SimMember): number => disk.image.epochs?.accepted ?? 0
-        assert.ok(world.runFor(5000, () => promisedBy(a) > before || promisedBy(b) > before))
-        const candidate = promisedBy(a) > before ? a : b
-        const promised = promisedBy(candidate)
-        candidate.crash()
-        world.network.heal()
-        candidate.start()
-        assert.ok(world.runFor(10_000, () => world.isServing([a, b])))
-        assert.ok(epochIn(world) > promised, `epoch ${epochIn(world)} follows ${promised}`)
-        old.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [old, a, b] = leaderAndOthers(world)
+      const before = epochIn(world)
+      world.network.hold(a, b, 'newEpoch')
+      world.network.hold(b, a, 'newEpoch')
+      old.crash()
+      const promisedBy = ({ disk }: SimMember): number => disk.image.epochs?.accepted ?? 0
+      assert.ok(world.runFor(5000, () => promisedBy(a) > before || promisedBy(b) > before))
+      const candidate = promisedBy(a) > before ? a : b
+      const promised = promisedBy(candidate)
+      candidate.crash()
+      world.network.heal()
+      candidate.start()
+      assert.ok(world.runFor(10_000, () => world.isServing([a, b])))
+      assert.ok(epochIn(world) > promised, `epoch ${epochIn(world)} follows ${promised}`)
+      old.start()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-4269',
@@ -107,8 +108,7 @@ export const election: readonly Scenario[] = [
     play() {
       for (let ms = 0; ms < 40; ms += 2) {
         const world = worldOf(durable(3), { seed: ms + 1, diskMs: 10, isChoppy: true })
-        const leader = startAndServe(world)
-        const [writer, voter] = others(world, leader) as [SimMember, SimMember]
+        const [, writer, voter] = leaderAndOthers(world)
         voter.crash()
         writeAt(world, writer, 5)
         voter.start()
@@ -125,46 +125,38 @@ export const election: readonly Scenario[] = [
     origin: 'ZOOKEEPER-3109, ZOOKEEPER-3537',
     title: 'voters whose links come and go while they elect agree within two election timeouts',
     mutants: ['M13a'],
-    play() {
-      for (let seed = 1; seed <= 10; seed += 1) {
-        const world = worldOf(durable(5), { seed, latencyMs: 20 })
-        const leader = startAndServe(world)
-        leader.crash()
-        const rest = others(world, leader)
-        for (let round = 0; round < 6; round += 1) {
-          const [a, b] = world.random('story', '').shuffled(rest) as [SimMember, SimMember]
-          world.network.reset(a, b)
-          world.runFor(15)
-        }
-        assert.ok(world.runFor(2 * world.options.timing.syncLimitMs, () => world.isServing(rest)))
-        leader.start()
-        settle(world)
+    play: forSeeds(10, (seed) => {
+      const world = worldOf(durable(5), { seed, latencyMs: 20 })
+      const leader = startAndServe(world)
+      leader.crash()
+      const rest = others(world, leader)
+      for (let round = 0; round < 6; round += 1) {
+        const [a, b] = world.random('story', '').shuffled(rest) as [SimMember, SimMember]
+        world.network.reset(a, b)
+        world.runFor(15)
       }
-    },
+      assert.ok(world.runFor(2 * world.options.timing.syncLimitMs, () => world.isServing(rest)))
+      leader.start()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-764, ZOOKEEPER-2959, hashicorp/raft#308',
     title: 'a member without a vote is not counted, whatever it acknowledges',
     mutants: ['M8'],
     play() {
-      const world = worldOf(specsOf(3, 2, () => true))
+      const world = worldOf(durable(3, 2))
       const old = startAndServe(world)
       const [a, b] = others(world, old).slice(0, 2) as [SimMember, SimMember]
       writeAt(world, a, 3)
       old.crash()
-      for (const [from, to] of [
-        [a, b],
-        [b, a],
-      ] as const)
-        world.network.hold(from, to, 'ackNewLeader')
+      world.network.hold(a, b, 'ackNewLeader')
+      world.network.hold(b, a, 'ackNewLeader')
       assert.ok(world.runFor(3000, () => world.network.isHolding(a, b) || world.network.isHolding(b, a)))
       world.runFor(1500)
       assert.equal(world.leader, undefined)
-      for (const [from, to] of [
-        [a, b],
-        [b, a],
-      ] as const)
-        world.network.release(from, to)
+      world.network.release(a, b)
+      world.network.release(b, a)
       assert.ok(world.runFor(5000, () => world.leader !== undefined))
       old.start()
       settle(world)
@@ -176,9 +168,8 @@ export const election: readonly Scenario[] = [
     mutants: ['M13a'],
     play() {
       const world = worldOf(durable(3))
-      const leader = startAndServe(world)
+      const [leader, cut, linked] = leaderAndOthers(world)
       const epoch = epochIn(world)
-      const [cut, linked] = others(world, leader) as [SimMember, SimMember]
       isolate(world, cut, [leader])
       // Later, the leader hands over to the voter that reaches both (broken-links.ts).
       world.runFor(5000)
@@ -196,9 +187,8 @@ export const election: readonly Scenario[] = [
     mutants: ['M13a'],
     play() {
       const world = worldOf(durable(3))
-      const leader = startAndServe(world)
+      const [leader, cut, linked] = leaderAndOthers(world)
       const epoch = epochIn(world)
-      const [cut, linked] = others(world, leader) as [SimMember, SimMember]
       isolate(world, cut)
       world.runFor(600_000)
       writeAt(world, linked, 3)
@@ -251,8 +241,7 @@ export const election: readonly Scenario[] = [
     mutants: ['M55', 'M12'],
     play() {
       const world = worldOf(durable(3))
-      const leader = startAndServe(world)
-      const [other] = others(world, leader) as [SimMember]
+      const [leader, other] = leaderAndOthers(world)
       writeAt(world, leader)
       isolate(world, leader)
       world.runFor(world.options.timing.syncLimitMs - 100)
@@ -273,8 +262,7 @@ export const election: readonly Scenario[] = [
     mutants: ['X86'],
     play() {
       const world = worldOf(durable(5))
-      const leader = startAndServe(world)
-      const [asker, ...rest] = others(world, leader) as [SimMember, ...SimMember[]]
+      const [leader, asker, ...rest] = leaderAndOthers(world)
       writeAt(world, asker)
       for (const side of [leader, asker]) isolate(world, side, rest)
       world.runFor(100)
@@ -292,8 +280,7 @@ export const election: readonly Scenario[] = [
     play() {
       for (let seed = 1; seed <= 6; seed += 1) {
         const world = worldOf(durable(3), { seed })
-        const leader = startAndServe(world)
-        const [other] = others(world, leader) as [SimMember]
+        const [leader, other] = leaderAndOthers(world)
         writeAt(world, leader)
         isolate(world, leader)
         world.runFor(10)
@@ -347,8 +334,7 @@ export const election: readonly Scenario[] = [
     title: 'an election refuses an epoch that it has promised to another leader',
     play() {
       const world = worldOf(durable(3), { isChoppy: true }, { without: ['PossibleMessages'] })
-      const leader = startAndServe(world)
-      const [follower] = others(world, leader) as [SimMember]
+      const [leader, follower] = leaderAndOthers(world)
       follower.crash()
       follower.start()
       const roleOf = (): Following | undefined => {

@@ -5,6 +5,7 @@ import type { MemberSpec, SimMember } from '../sim-member.ts'
 import { specsOf } from '../specs.ts'
 import { durable, isolate, others, startAndServe, startFounders, volatile, worldOf, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const founding: readonly Scenario[] = [
   {
@@ -81,28 +82,26 @@ export const founding: readonly Scenario[] = [
     origin: 'found by the lifetimes of ensembles',
     title: 'a founder that knows of the founding alone is told that a majority lost its memory',
     mutants: ['X82'],
-    play() {
-      for (let seed = 1; seed <= 5; seed += 1) {
-        const world = worldOf(
-          specsOf(4, 0, (index) => index > 1),
-          { seed },
-        )
-        const [a, b, c, d] = world.members as [SimMember, SimMember, SimMember, SimMember]
-        world.startAll()
-        assert.ok(world.runFor(5000, () => c.peer?.zab.belonging.presence === 'founded'))
-        isolate(world, c)
-        world.runFor(100)
-        c.crash()
-        assert.ok(world.runFor(10_000, () => world.isServing([a, b, d])))
-        writeAt(world, d, 2)
-        for (const forgetful of [a, b]) forgetful.crash()
-        assert.ok(world.runFor(10_000, () => d.status?.serving === false))
-        world.network.heal()
-        for (const member of [a, b, c]) member.start()
-        assert.ok(world.runFor(10_000, () => world.members.every(({ status }) => status?.majorityLost === true)))
-        assert.equal(c.peer?.zab.belonging.presence, 'founded')
-      }
-    },
+    play: forSeeds(5, (seed) => {
+      const world = worldOf(
+        specsOf(4, 0, (index) => index > 1),
+        { seed },
+      )
+      const [a, b, c, d] = world.members as [SimMember, SimMember, SimMember, SimMember]
+      world.startAll()
+      assert.ok(world.runFor(5000, () => c.peer?.zab.belonging.presence === 'founded'))
+      isolate(world, c)
+      world.runFor(100)
+      c.crash()
+      assert.ok(world.runFor(10_000, () => world.isServing([a, b, d])))
+      writeAt(world, d, 2)
+      for (const forgetful of [a, b]) forgetful.crash()
+      assert.ok(world.runFor(10_000, () => d.status?.serving === false))
+      world.network.heal()
+      for (const member of [a, b, c]) member.start()
+      assert.ok(world.runFor(10_000, () => world.members.every(({ status }) => status?.majorityLost === true)))
+      assert.equal(c.peer?.zab.belonging.presence, 'founded')
+    }),
   },
   {
     origin: 'found by the lifetimes of ensembles',

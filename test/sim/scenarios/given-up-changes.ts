@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { specsOf } from '../specs.ts'
 import {
   durable,
   foundersOf,
@@ -18,6 +17,7 @@ import {
   writeAt,
 } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 interface BegunChange {
   readonly world: ReturnType<typeof worldOf>
@@ -49,82 +49,73 @@ export const givenUpChanges: readonly Scenario[] = [
     origin: 'a rule of this library',
     title: 'a leader never takes back the change of an earlier one, which may have committed it',
     mutants: ['X89'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const begun = beginChange(seed, submitAt)
-        if (begun === undefined) continue
-        const { world, leader, next, c, x } = begun
-        // With `next`, the leader commits the change and a write after it. It alone knows that.
-        submitAt(world, leader, 1)
-        const { last } = leader.peer?.zab.log ?? {}
-        assert.ok(world.runFor(100, () => next.peer?.zab.log.last === last))
-        world.network.hold(leader, next, 'propose', 'commit', 'ping')
-        world.network.release(next, leader)
-        assert.ok(world.runFor(100, () => !leader.host.isWaiting))
-        leader.crash()
-        // The new voter is gone before the next leader is established.
-        world.network.hold(x, next, 'ackEpoch')
-        c.start()
-        world.runFor(4000)
-        world.network.heal()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const begun = beginChange(seed, submitAt)
+      if (begun === undefined) return
+      const { world, leader, next, c, x } = begun
+      // With `next`, the leader commits the change and a write after it. It alone knows that.
+      submitAt(world, leader, 1)
+      const { last } = leader.peer?.zab.log ?? {}
+      assert.ok(world.runFor(100, () => next.peer?.zab.log.last === last))
+      world.network.hold(leader, next, 'propose', 'commit', 'ping')
+      world.network.release(next, leader)
+      assert.ok(world.runFor(100, () => !leader.host.isWaiting))
+      leader.crash()
+      // The new voter is gone before the next leader is established.
+      world.network.hold(x, next, 'ackEpoch')
+      c.start()
+      world.runFor(4000)
+      world.network.heal()
+      settle(world)
+    }),
   },
   {
     origin: 'a rule of this library',
     title: 'a leader never takes back a change that is committed, although no header says so',
     mutants: ['X90'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf(
-          specsOf(1, 2, () => true),
-          { seed },
-        )
-        const leader = startFounders(world, 1)
-        writeAt(world, leader)
-        const newcomers = others(world, leader)
-        for (const newcomer of newcomers) newcomer.start()
-        const isGrowing = (): boolean =>
-          votersOf(leader).length === 3 && leader.peer?.zab.configurations.active.length === 2
-        assert.ok(world.runFor(10_000, isGrowing))
-        for (const newcomer of newcomers) world.network.hold(newcomer, leader, 'ack')
-        submitAt(world, leader, 1)
-        // While leadership is on its way to a slow member, no header says that the change is committed. The leader must still
-        // wait for that member when it loses its quorum: so neither may be at the moment of a ping.
-        world.runFor(100)
-        leader.receive({ type: 'stepDown' })
-        world.runFor(5)
-        const { role } = leader.peer?.zab ?? {}
-        const successor = role?.name === 'leading' ? role.handOver?.to : undefined
-        const voter = newcomers.find(({ id }) => id !== successor) as SimMember
-        world.network.release(voter, leader)
-        assert.ok(world.runFor(100, () => !leader.host.isWaiting))
-        world.network.hold(voter, leader, 'pong')
-        world.runFor(3000)
-        world.network.heal()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf(durable(1, 2), { seed })
+      const leader = startFounders(world, 1)
+      writeAt(world, leader)
+      const newcomers = others(world, leader)
+      for (const newcomer of newcomers) newcomer.start()
+      const isGrowing = (): boolean =>
+        votersOf(leader).length === 3 && leader.peer?.zab.configurations.active.length === 2
+      assert.ok(world.runFor(10_000, isGrowing))
+      for (const newcomer of newcomers) world.network.hold(newcomer, leader, 'ack')
+      submitAt(world, leader, 1)
+      // While leadership is on its way to a slow member, no header says that the change is committed. The leader must still
+      // wait for that member when it loses its quorum: so neither may be at the moment of a ping.
+      world.runFor(100)
+      leader.receive({ type: 'stepDown' })
+      world.runFor(5)
+      const { role } = leader.peer?.zab ?? {}
+      const successor = role?.name === 'leading' ? role.handOver?.to : undefined
+      const voter = newcomers.find(({ id }) => id !== successor) as SimMember
+      world.network.release(voter, leader)
+      assert.ok(world.runFor(100, () => !leader.host.isWaiting))
+      world.network.hold(voter, leader, 'pong')
+      world.runFor(3000)
+      world.network.heal()
+      settle(world)
+    }),
   },
   {
     origin: 'a rule of this library',
     title: 'a leader that has lost its old voters, too, keeps the change: they may have another leader, who commits it',
     mutants: ['X95'],
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const begun = beginChange(seed, writeAt)
-        if (begun === undefined) continue
-        const { world, leader, next, c, x } = begun
-        isolate(world, leader)
-        for (const member of [next, x]) world.network.reset(leader, member)
-        c.start()
-        assert.ok(world.runFor(1500, () => world.isServing([next, c, x])))
-        world.runFor(2000)
-        world.network.heal()
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const begun = beginChange(seed, writeAt)
+      if (begun === undefined) return
+      const { world, leader, next, c, x } = begun
+      isolate(world, leader)
+      for (const member of [next, x]) world.network.reset(leader, member)
+      c.start()
+      assert.ok(world.runFor(1500, () => world.isServing([next, c, x])))
+      world.runFor(2000)
+      world.network.heal()
+      settle(world)
+    }),
   },
   {
     origin: 'a rule of this library',
@@ -133,7 +124,7 @@ export const givenUpChanges: readonly Scenario[] = [
     play() {
       const list = ['host-c:1', 'host-d:1']
       const successor = { name: 'y', address: 'host-c:1', isDurable: true, founders: list }
-      const world = worldOf([...specsOf(3, 1, () => true), successor], { seats: 3 })
+      const world = worldOf([...durable(3, 1), successor], { seats: 3 })
       startFounders(world, 4)
       const [c, d, y] = world.members.slice(2) as [SimMember, SimMember, SimMember]
       // Both new founders are here, and neither votes: a voter that is gone has the address of one of them.
@@ -152,7 +143,7 @@ export const givenUpChanges: readonly Scenario[] = [
     title: 'a leader refuses a request that would leave no quorum, and goes on',
     mutants: ['X93'],
     play() {
-      const world = worldOf(specsOf(2, 3, () => true))
+      const world = worldOf(durable(2, 3))
       startAndServe(world)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       assert.ok(world.runFor(10_000, () => votersOf(a).length === 5))

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict'
 import type { MembershipOutcome } from '../../../lib/core/zab/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, epochIn, others, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import { durable, epochIn, leaderAndOthers, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 const slowMs = 30_000
 
@@ -13,38 +14,35 @@ export const hangingStores: readonly Scenario[] = [
   {
     title: 'LG18: a store that hangs delays no write, whoever has it and whoever writes',
     mutants: ['C8', 'C9', 'C10'],
-    play() {
-      for (let seed = 1; seed <= 12; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        startAndServe(world)
-        for (const member of world.members) writeAt(world, member)
-        const epoch = epochIn(world)
-        const slow = world.members[seed % 3] as SimMember
-        slow.diskStalledUntil = world.now + slowMs
-        for (let round = 0; round < 3; round += 1) {
-          for (const writer of world.members) {
-            submitAt(world, writer, 1)
-            const isWritten = world.runFor(100, () => !writer.host.isWaiting)
-            assert.ok(isWritten, `${writer.name} waits for the disk of ${slow.name}`)
-          }
-          world.runFor(3000)
+    play: forSeeds(12, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      startAndServe(world)
+      for (const member of world.members) writeAt(world, member)
+      const epoch = epochIn(world)
+      const slow = world.members[seed % 3] as SimMember
+      slow.diskStalledUntil = world.now + slowMs
+      for (let round = 0; round < 3; round += 1) {
+        for (const writer of world.members) {
+          submitAt(world, writer, 1)
+          const isWritten = world.runFor(100, () => !writer.host.isWaiting)
+          assert.ok(isWritten, `${writer.name} waits for the disk of ${slow.name}`)
         }
-        assert.equal(epochIn(world), epoch)
-        assert.ok(world.isServing())
-        // It loses what it has served. The others have that on their disks.
-        slow.crash()
-        slow.start()
-        settle(world)
+        world.runFor(3000)
       }
-    },
+      assert.equal(epochIn(world), epoch)
+      assert.ok(world.isServing())
+      // It loses what it has served. The others have that on their disks.
+      slow.crash()
+      slow.start()
+      settle(world)
+    }),
   },
   {
     title: 'a member whose store falls far behind gives up its role, unless it is needed for a quorum',
     mutants: ['C11', 'X84'],
     play() {
       const world = worldOf(durable(3), { tail: { entries: 1000, bytes: 1 << 10 } })
-      const leader = startAndServe(world)
-      const [follower, gone] = others(world, leader) as [SimMember, SimMember]
+      const [leader, follower, gone] = leaderAndOthers(world)
       writeAt(world, follower)
       gone.crash()
       world.runFor(500)
@@ -64,49 +62,43 @@ export const hangingStores: readonly Scenario[] = [
   },
   {
     title: 'LG18: goes on without a would-be leader whose store hangs',
-    play() {
-      for (let seed = 1; seed <= 10; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const first = startAndServe(world)
-        const [next, other] = others(world, first) as [SimMember, SimMember]
-        for (const member of [next, other]) writeAt(world, member)
-        first.crash()
-        next.diskStalledUntil = world.now + 30_000
-        first.start()
-        assert.ok(world.runFor(20_000, () => world.isServing([first, other])))
-        settle(world)
-      }
-    },
+    play: forSeeds(10, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [first, next, other] = leaderAndOthers(world)
+      for (const member of [next, other]) writeAt(world, member)
+      first.crash()
+      next.diskStalledUntil = world.now + 30_000
+      first.start()
+      assert.ok(world.runFor(20_000, () => world.isServing([first, other])))
+      settle(world)
+    }),
   },
   {
     origin: 'found by the seeded world',
     title: 'an operator who wants another leader than one whose store hangs is told that this takes too long',
     mutants: ['X85'],
-    play() {
-      for (let seed = 1; seed <= 5; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const { leader, follower, gone } = withHangingStore(world)
-        // The store counts as hanging from here on.
-        world.runFor(3_000)
-        let outcome: MembershipOutcome | undefined
-        leader.ask({ kind: 'transfer', name: follower.name }, (answer) => {
-          outcome = answer
-        })
-        assert.ok(world.runFor(10_000, () => outcome !== undefined))
-        assert.equal(outcome?.code, 'COORD_TIMEOUT')
-        assert.equal(leader.status?.role, 'leading')
-        assert.ok(world.isServing([leader, follower]))
-        gone.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(5, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const { leader, follower, gone } = withHangingStore(world)
+      // The store counts as hanging from here on.
+      world.runFor(3_000)
+      let outcome: MembershipOutcome | undefined
+      leader.ask({ kind: 'transfer', name: follower.name }, (answer) => {
+        outcome = answer
+      })
+      assert.ok(world.runFor(10_000, () => outcome !== undefined))
+      assert.equal(outcome?.code, 'COORD_TIMEOUT')
+      assert.equal(leader.status?.role, 'leading')
+      assert.ok(world.isServing([leader, follower]))
+      gone.start()
+      settle(world)
+    }),
   },
 ]
 
 /** Three members: one is down, and the leader's store hangs with a pending write. */
 function withHangingStore(world: ReturnType<typeof worldOf>): Record<'leader' | 'follower' | 'gone', SimMember> {
-  const leader = startAndServe(world)
-  const [follower, gone] = others(world, leader) as [SimMember, SimMember]
+  const [leader, follower, gone] = leaderAndOthers(world)
   writeAt(world, leader)
   gone.crash()
   world.runFor(100)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { CoreWorld, WorldOptions } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, others, startAndServe, worldOf, writeAt } from '../stage.ts'
+import { durable, leaderAndOthers, worldOf, writeAt } from '../stage.ts'
 
 interface Laggard {
   readonly leader: SimMember
@@ -13,8 +13,7 @@ interface Laggard {
 }
 
 export function laggard(world: CoreWorld, writes = 12): Laggard {
-  const leader = startAndServe(world)
-  const [member, other] = others(world, leader) as [SimMember, SimMember]
+  const [leader, member, other] = leaderAndOthers(world)
   writeAt(world, other, 2)
   member.crash()
   writeAt(world, other, writes)

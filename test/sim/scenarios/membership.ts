@@ -10,9 +10,11 @@ import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
 import { specsOf } from '../specs.ts'
 import {
+  durable,
   epochIn,
   foundersOf,
   isolate,
+  leaderAndOthers,
   others,
   relist,
   startAndServe,
@@ -22,80 +24,73 @@ import {
   writeAt,
 } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
-
-const always = (): boolean => true
+import { forSeeds } from './scenario.ts'
 
 export const membership: readonly Scenario[] = [
   {
     title: 'seats of two voters that fail at once pass on one after the other, and come back in the same way',
-    play() {
-      for (let seed = 1; seed <= 2; seed += 1) {
-        const { world, leader, voters } = fiveAndTwo(seed)
-        const begun = changesIn(leader).length
-        const [x, y] = voters.filter((member) => member !== leader) as [SimMember, SimMember]
-        x.crash()
-        y.crash()
-        world.runFor(world.options.timing.seatFailedMs - 100)
-        assert.equal(changesIn(leader).length, begun, 'they may come back')
-        const isReplaced = (): boolean => ['f', 'g'].every((name) => votersOf(leader).includes(world.member(name).id))
-        assert.ok(world.runFor(10_000, isReplaced))
-        x.start()
-        y.start()
-        // Founders come first.
-        assert.ok(world.runFor(20_000, () => voters.every(({ id }) => votersOf(leader).includes(id))))
-        settle(world)
-        assert.equal(world.leader, leader)
-        for (const [before, after] of pairsOf(changesIn(leader).slice(begun - 1))) {
-          assert.equal(after.voters.length, 5)
-          assert.equal(idsOf(after.voters).filter((id) => !idsOf(before.voters).includes(id)).length, 1)
-        }
-        assert.equal(changesIn(leader).length, begun + 4)
+    play: forSeeds(2, (seed) => {
+      const { world, leader, voters } = fiveAndTwo(seed)
+      const begun = changesIn(leader).length
+      const [x, y] = voters.filter((member) => member !== leader) as [SimMember, SimMember]
+      x.crash()
+      y.crash()
+      world.runFor(world.options.timing.seatFailedMs - 100)
+      assert.equal(changesIn(leader).length, begun, 'they may come back')
+      const isReplaced = (): boolean => ['f', 'g'].every((name) => votersOf(leader).includes(world.member(name).id))
+      assert.ok(world.runFor(10_000, isReplaced))
+      x.start()
+      y.start()
+      // Founders come first.
+      assert.ok(world.runFor(20_000, () => voters.every(({ id }) => votersOf(leader).includes(id))))
+      settle(world)
+      assert.equal(world.leader, leader)
+      for (const [before, after] of pairsOf(changesIn(leader).slice(begun - 1))) {
+        assert.equal(after.voters.length, 5)
+        assert.equal(idsOf(after.voters).filter((id) => !idsOf(before.voters).includes(id)).length, 1)
       }
-    },
+      assert.equal(changesIn(leader).length, begun + 4)
+    }),
   },
   {
     title: 'seats stay as they are without a quorum, however many observers are there',
-    play() {
-      for (let seed = 1; seed <= 2; seed += 1) {
-        const { world, leader, voters } = fiveAndTwo(seed)
-        const [x, y] = voters.filter((member) => member !== leader) as [SimMember, SimMember]
-        const begun = changesIn(leader)
-        for (const member of [leader, x, y]) member.crash()
-        world.runFor(60_000)
-        assert.equal(world.leader, undefined)
-        for (const member of world.running) assert.deepEqual(changesIn(member, leader), begun)
-        // One that returns completes a quorum; then the other two lose seats.
-        x.start()
-        assert.ok(world.runFor(10_000, () => world.isServing()))
-        const isReplaced = (): boolean => ['f', 'g'].every((name) => votersOf(x).includes(world.member(name).id))
-        assert.ok(world.runFor(20_000, isReplaced))
-        assert.equal(votersOf(x).length, 5)
-        leader.start()
-        y.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(2, (seed) => {
+      const { world, leader, voters } = fiveAndTwo(seed)
+      const [x, y] = voters.filter((member) => member !== leader) as [SimMember, SimMember]
+      const begun = changesIn(leader)
+      for (const member of [leader, x, y]) member.crash()
+      world.runFor(60_000)
+      assert.equal(world.leader, undefined)
+      for (const member of world.running) assert.deepEqual(changesIn(member, leader), begun)
+      // One that returns completes a quorum; then the other two lose seats.
+      x.start()
+      assert.ok(world.runFor(10_000, () => world.isServing()))
+      const isReplaced = (): boolean => ['f', 'g'].every((name) => votersOf(x).includes(world.member(name).id))
+      assert.ok(world.runFor(20_000, isReplaced))
+      assert.equal(votersOf(x).length, 5)
+      leader.start()
+      y.start()
+      settle(world)
+    }),
   },
   {
     shows: 'MB10',
     title: 'seats stay as they are on the side of fewer voters, although its leader has all observers',
-    play() {
-      for (let seed = 1; seed <= 2; seed += 1) {
-        const { world, leader, voters } = fiveAndTwo(seed)
-        const [friend, ...most] = voters.filter((member) => member !== leader) as [SimMember, ...SimMember[]]
-        const few = world.members.filter((member) => !most.includes(member))
-        const before = [...votersOf(leader)]
-        for (const member of few) isolate(world, member, most)
-        world.runFor(30_000)
-        for (const member of world.members) assert.deepEqual([...votersOf(member)], before)
-        assert.ok(world.isServing(most))
-        assert.equal(friend.status?.serving, false)
-        writeAt(world, most[0] as SimMember, 3)
-        world.network.heal()
-        settle(world)
-        assert.deepEqual([...votersOf(leader)], before)
-      }
-    },
+    play: forSeeds(2, (seed) => {
+      const { world, leader, voters } = fiveAndTwo(seed)
+      const [friend, ...most] = voters.filter((member) => member !== leader) as [SimMember, ...SimMember[]]
+      const few = world.members.filter((member) => !most.includes(member))
+      const before = [...votersOf(leader)]
+      for (const member of few) isolate(world, member, most)
+      world.runFor(30_000)
+      for (const member of world.members) assert.deepEqual([...votersOf(member)], before)
+      assert.ok(world.isServing(most))
+      assert.equal(friend.status?.serving, false)
+      writeAt(world, most[0] as SimMember, 3)
+      world.network.heal()
+      settle(world)
+      assert.deepEqual([...votersOf(leader)], before)
+    }),
   },
   {
     shows: 'VO6',
@@ -121,37 +116,35 @@ export const membership: readonly Scenario[] = [
   {
     shows: 'MB11',
     title: 'all four that leave at the same moment may go, the leader among them or not',
-    play() {
-      for (let seed = 1; seed <= 5; seed += 1) {
-        const world = worldOf(
-          specsOf(5, 0, () => seed % 2 === 0),
-          { seed },
-        )
-        const leader = startAndServe(world)
-        writeAt(world, leader, 2)
-        const stays = world.members[seed - 1] as SimMember
-        for (const member of others(world, stays))
-          member.ask({ kind: 'leave' }, ({ code }) => {
-            assert.equal(code, undefined)
-            world.after(0, () => member.crash())
-          })
-        assert.ok(
-          world.runFor(9000, () => world.running.length === 1),
-          `seed ${seed}`,
-        )
-        assert.ok(world.runFor(5000, () => world.isServing()))
-        assert.deepEqual([...votersOf(stays)], [stays.id])
-        assert.equal(world.leader, stays)
-        writeAt(world, stays)
-        settle(world)
-      }
-    },
+    play: forSeeds(5, (seed) => {
+      const world = worldOf(
+        specsOf(5, 0, () => seed % 2 === 0),
+        { seed },
+      )
+      const leader = startAndServe(world)
+      writeAt(world, leader, 2)
+      const stays = world.members[seed - 1] as SimMember
+      for (const member of others(world, stays))
+        member.ask({ kind: 'leave' }, ({ code }) => {
+          assert.equal(code, undefined)
+          world.after(0, () => member.crash())
+        })
+      assert.ok(
+        world.runFor(9000, () => world.running.length === 1),
+        `seed ${seed}`,
+      )
+      assert.ok(world.runFor(5000, () => world.isServing()))
+      assert.deepEqual([...votersOf(stays)], [stays.id])
+      assert.equal(world.leader, stays)
+      writeAt(world, stays)
+      settle(world)
+    }),
   },
   {
     shows: 'MB11',
     title: 'five that become one by crashes serve nobody, and lose nothing',
     play() {
-      const world = worldOf(specsOf(5, 0, always))
+      const world = worldOf(durable(5))
       const leader = startAndServe(world)
       writeAt(world, leader, 3)
       const begun = changesIn(leader)
@@ -195,7 +188,7 @@ export const membership: readonly Scenario[] = [
   {
     title: 'addresses of a founder change together with the list',
     play() {
-      const world = worldOf(specsOf(3, 0, always))
+      const world = worldOf(durable(3))
       const leader = startAndServe(world)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       writeAt(world, leader)
@@ -220,95 +213,83 @@ export const membership: readonly Scenario[] = [
   {
     title: 'of three voters, only one may stop, although two ask while both are there',
     mutants: ['K6'],
-    play() {
-      for (let seed = 1; seed <= 5; seed += 1) {
-        const world = worldOf(
-          specsOf(3, 0, () => true),
-          { seed },
-        )
-        const leader = startAndServe(world)
-        const [first, second] = others(world, leader) as [SimMember, SimMember]
-        const answers: (string | undefined)[] = []
-        first.ask({ kind: 'close' }, ({ code }) => answers.push(code))
-        assert.ok(world.runFor(5000, () => answers.length === 1))
-        second.ask({ kind: 'mayStop' }, ({ code }) => answers.push(code))
-        assert.ok(world.runFor(5000, () => answers.length === 2))
-        assert.deepEqual(answers, [undefined, 'COORD_NO_QUORUM'])
-      }
-    },
+    play: forSeeds(5, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const [, first, second] = leaderAndOthers(world)
+      const answers: (string | undefined)[] = []
+      first.ask({ kind: 'close' }, ({ code }) => answers.push(code))
+      assert.ok(world.runFor(5000, () => answers.length === 1))
+      second.ask({ kind: 'mayStop' }, ({ code }) => answers.push(code))
+      assert.ok(world.runFor(5000, () => answers.length === 2))
+      assert.deepEqual(answers, [undefined, 'COORD_NO_QUORUM'])
+    }),
   },
   {
     title: 'leadership that is asked for by two at the same moment goes to one after the other',
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf(specsOf(3, 0, always), { seed })
-        const leader = startAndServe(world)
-        const { terms } = world.history
-        const led: (string | undefined)[] = []
-        for (const member of others(world, leader))
-          member.ask({ kind: 'transfer', name: member.name }, ({ code }) => {
-            assert.equal(code, undefined)
-            led.push(member.name)
-          })
-        assert.ok(world.runFor(9000, () => led.length === 2))
-        settle(world)
-        assert.equal(world.history.terms, terms + 2)
-        assert.notEqual(world.leader, leader)
-        assert.equal(world.leader?.name, led[1])
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const leader = startAndServe(world)
+      const { terms } = world.history
+      const led: (string | undefined)[] = []
+      for (const member of others(world, leader))
+        member.ask({ kind: 'transfer', name: member.name }, ({ code }) => {
+          assert.equal(code, undefined)
+          led.push(member.name)
+        })
+      assert.ok(world.runFor(9000, () => led.length === 2))
+      settle(world)
+      assert.equal(world.history.terms, terms + 2)
+      assert.notEqual(world.leader, leader)
+      assert.equal(world.leader?.name, led[1])
+    }),
   },
   {
     shows: 'MB4',
     title:
       'a member that was removed while it was cut off learns that when it is back, and disturbs nobody, however often it comes',
-    play() {
-      for (let seed = 1; seed <= 3; seed += 1) {
-        const { world, leader, gone } = threeAndOne(seed)
-        isolate(world, gone)
-        remove(world, leader, gone)
-        world.runFor(10_000)
-        const epoch = epochIn(world)
-        // It sees a voter, but not the leader.
-        const [friend] = others(world, leader).filter((member) => member !== gone) as [SimMember]
-        world.network.heal()
-        isolate(world, gone, [leader])
-        world.runFor(10_000)
-        assert.equal(world.leader, leader)
-        world.network.heal()
-        for (let round = 0; round < 3; round += 1) {
-          assert.ok(world.runFor(10_000, () => !gone.isUp))
-          assert.equal(gone.refusals.at(-1), 'COORD_REMOVED')
-          gone.isRemoved = false
-          gone.start()
-        }
-        writeAt(world, friend)
-        assert.equal(world.leader, leader)
-        assert.equal(epochIn(world), epoch)
+    play: forSeeds(3, (seed) => {
+      const { world, leader, gone } = threeAndOne(seed)
+      isolate(world, gone)
+      remove(world, leader, gone)
+      world.runFor(10_000)
+      const epoch = epochIn(world)
+      // It sees a voter, but not the leader.
+      const [friend] = others(world, leader).filter((member) => member !== gone) as [SimMember]
+      world.network.heal()
+      isolate(world, gone, [leader])
+      world.runFor(10_000)
+      assert.equal(world.leader, leader)
+      world.network.heal()
+      for (let round = 0; round < 3; round += 1) {
+        assert.ok(world.runFor(10_000, () => !gone.isUp))
+        assert.equal(gone.refusals.at(-1), 'COORD_REMOVED')
+        gone.isRemoved = false
+        gone.start()
       }
-    },
+      writeAt(world, friend)
+      assert.equal(world.leader, leader)
+      assert.equal(epochIn(world), epoch)
+    }),
   },
   {
     shows: 'MB6',
     title: 'a member that was removed and leads hands over first, without an election',
-    play() {
-      for (let seed = 1; seed <= 3; seed += 1) {
-        const { world, leader } = threeAndOne(seed)
-        const [other] = others(world, leader) as [SimMember]
-        const epoch = epochIn(world)
-        const { terms } = world.history
-        remove(world, leader, leader)
-        assert.ok(world.runFor(10_000, () => !leader.isUp && world.isServing()))
-        assert.equal(leader.refusals.at(-1), 'COORD_REMOVED')
-        assert.ok(!idsOf(membersOf(changesIn(other).at(-1) as Configuration)).includes(leader.id))
-        const change = other.log.findLast((batch) => reconfigurationsIn(batch).length > 0)
-        assert.ok(change !== undefined && epochOf(change.first) > epoch, 'its successor removed it')
-        assert.equal(world.history.terms, terms + 1)
-        assert.ok(world.marks.has('transfer.done'))
-        writeAt(world, other, 3)
-        settle(world)
-      }
-    },
+    play: forSeeds(3, (seed) => {
+      const { world, leader } = threeAndOne(seed)
+      const [other] = others(world, leader) as [SimMember]
+      const epoch = epochIn(world)
+      const { terms } = world.history
+      remove(world, leader, leader)
+      assert.ok(world.runFor(10_000, () => !leader.isUp && world.isServing()))
+      assert.equal(leader.refusals.at(-1), 'COORD_REMOVED')
+      assert.ok(!idsOf(membersOf(changesIn(other).at(-1) as Configuration)).includes(leader.id))
+      const change = other.log.findLast((batch) => reconfigurationsIn(batch).length > 0)
+      assert.ok(change !== undefined && epochOf(change.first) > epoch, 'its successor removed it')
+      assert.equal(world.history.terms, terms + 1)
+      assert.ok(world.marks.has('transfer.done'))
+      writeAt(world, other, 3)
+      settle(world)
+    }),
   },
   {
     title: 'hosts are all replaced by new ones, one at a time, and nothing is lost',
@@ -355,13 +336,14 @@ export const membership: readonly Scenario[] = [
   },
 ]
 
-/** Five founders that vote, and two observers that could. */
-function fiveAndTwo(seed: number): {
+interface Led {
   readonly world: CoreWorld
   readonly leader: SimMember
-  readonly voters: readonly SimMember[]
-} {
-  const world = worldOf(specsOf(5, 2, always), { seed })
+}
+
+/** Five founders that vote, and two observers that could. */
+function fiveAndTwo(seed: number): Led & { readonly voters: readonly SimMember[] } {
+  const world = worldOf(durable(5, 2), { seed })
   const leader = startAndServe(world)
   const isWhole = (): boolean => recordOf(leader, 'f') !== undefined && recordOf(leader, 'g') !== undefined
   assert.ok(world.runFor(5000, isWhole))
@@ -370,14 +352,9 @@ function fiveAndTwo(seed: number): {
   return { world, leader, voters: world.members.slice(0, 5) }
 }
 
-/** Three voting founders, and an observer that takes the seat of one that leaves. */
-function threeAndOne(seed: number): {
-  readonly world: CoreWorld
-  readonly leader: SimMember
-  /** A voter, not the leader. */
-  readonly gone: SimMember
-} {
-  const world = worldOf(specsOf(3, 1, always), { seed, seats: 3 })
+/** Three voting founders, and an observer that takes the seat of one that leaves. `gone`: a voter, not the leader. */
+function threeAndOne(seed: number): Led & { readonly gone: SimMember } {
+  const world = worldOf(durable(3, 1), { seed, seats: 3 })
   const leader = startAndServe(world)
   assert.ok(world.runFor(5000, () => changesIn(leader).length > 0))
   world.runFor(2000)

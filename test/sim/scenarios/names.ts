@@ -9,6 +9,7 @@ import {
   namesake,
   others,
   startAndServe,
+  startFounders,
   submitAt,
   volatile,
   votersOf,
@@ -16,6 +17,7 @@ import {
   writeAt,
 } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const names: readonly Scenario[] = [
   {
@@ -45,8 +47,7 @@ export const names: readonly Scenario[] = [
       const newcomer: MemberSpec = { name: 'x', alias: 'c', address: 'host-x:1', isDurable: false, founders: [] }
       const world = worldOf([...founders, newcomer])
       const [a, b, c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      world.runFor(5000, () => world.isServing([a, b, c]))
+      startFounders(world, 3)
       const voters = votersOf(a)
       x.start()
       assert.ok(world.runFor(10_000, () => x.refusals.includes('COORD_NAME_IN_USE')))
@@ -61,8 +62,7 @@ export const names: readonly Scenario[] = [
     play() {
       const world = worldOf([...durable(3), namesake('x', 'a'), namesake('y', 'b'), namesake('z', 'c')])
       const [a, b, c, ...newcomers] = world.members as [SimMember, SimMember, SimMember, ...SimMember[]]
-      for (const member of [a, b, c]) member.start()
-      world.runFor(5000, () => world.isServing([a, b, c]))
+      startFounders(world, 3)
       for (const newcomer of newcomers) newcomer.start()
       world.runFor(1000)
       for (const member of [c, b, a]) {
@@ -114,32 +114,28 @@ export const names: readonly Scenario[] = [
     origin: 'raft-dev 2015',
     shows: 'MB1',
     title: 'two successors of one voter never have quorums that do not meet',
-    play() {
-      for (let seed = 1; seed <= 8; seed += 1) {
-        const world = worldOf([...durable(3), namesake('x', 'c'), namesake('y', 'c')], { seed })
-        const [a, b, c, x, y] = world.members as [SimMember, SimMember, SimMember, SimMember, SimMember]
-        for (const member of [a, b, c]) member.start()
-        assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
-        const leader = world.leader as SimMember
-        const spare = [a, b].find((member) => member !== leader) as SimMember
-        c.crash()
-        // The leader alone gives c's seat to x; the others elect and give it to y.
-        x.start()
-        isolate(world, x, [spare, y])
-        world.network.hold(leader, spare, 'propose')
-        world.runFor(2500)
-        isolate(world, leader, [spare, y])
-        y.start()
-        world.runFor(6000)
-        submitAt(world, spare, 2)
-        world.runFor(2000)
-        world.network.release(leader, spare)
-        world.network.heal()
-        c.start()
-        world.runFor(2000)
-        settle(world)
-      }
-    },
+    play: forSeeds(8, (seed) => {
+      const world = worldOf([...durable(3), namesake('x', 'c'), namesake('y', 'c')], { seed })
+      const [a, b, c, x, y] = world.members as [SimMember, SimMember, SimMember, SimMember, SimMember]
+      const leader = startFounders(world, 3)
+      const spare = [a, b].find((member) => member !== leader) as SimMember
+      c.crash()
+      // The leader alone gives c's seat to x; the others elect and give it to y.
+      x.start()
+      isolate(world, x, [spare, y])
+      world.network.hold(leader, spare, 'propose')
+      world.runFor(2500)
+      isolate(world, leader, [spare, y])
+      y.start()
+      world.runFor(6000)
+      submitAt(world, spare, 2)
+      world.runFor(2000)
+      world.network.release(leader, spare)
+      world.network.heal()
+      c.start()
+      world.runFor(2000)
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-2184, ZOOKEEPER-2164',
@@ -148,10 +144,8 @@ export const names: readonly Scenario[] = [
     mutants: ['X28'],
     play() {
       const world = worldOf([...durable(3), namesake('x', 'c')])
-      const [a, b, c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
-      const leader = world.leader as SimMember
+      const [, , c, x] = world.members as [SimMember, SimMember, SimMember, SimMember]
+      const leader = startFounders(world, 3)
       const voters = [...votersOf(leader)]
       // The link breaks repeatedly, but the member is alive.
       x.start()

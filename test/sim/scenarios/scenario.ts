@@ -14,3 +14,10 @@ export interface Scenario {
   readonly isLong?: boolean
   play(this: void): void
 }
+
+/** A scenario's `play` that tells one story with each of the first seeds. */
+export const forSeeds =
+  (count: number, story: (seed: number) => void): Scenario['play'] =>
+  () => {
+    for (let seed = 1; seed <= count; seed += 1) story(seed)
+  }

@@ -5,9 +5,19 @@ import { ReplicatedState } from '../../../lib/core/tree/apply.ts'
 import { digestOfState, stateFrom } from '../../core/tree/state.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { specsOf } from '../specs.ts'
-import { durable, isolate, others, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import {
+  durable,
+  isolate,
+  leaderAndOthers,
+  openAt,
+  performAt,
+  startAndServe,
+  submitAt,
+  worldOf,
+  writeAt,
+} from '../stage.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 const data = undefined
 
@@ -26,8 +36,7 @@ export const sessions: readonly Scenario[] = [
           latencyMs: 4,
           tail: { entries: ms % 4 === 0 ? 0 : 100, bytes: 1 << 20 },
         })
-        const leader = startAndServe(world)
-        const [member, other] = others(world, leader) as [SimMember, SimMember]
+        const [leader, member, other] = leaderAndOthers(world)
         writeAt(world, member, 1)
         submitAt(world, member, 3)
         world.runFor(ms / 2)
@@ -52,8 +61,7 @@ export const sessions: readonly Scenario[] = [
     play() {
       for (let ms = 0; ms < 24; ms += 2) {
         const world = worldOf(durable(3), { seed: ms + 1, latencyMs: 4 })
-        const leader = startAndServe(world)
-        const [member] = others(world, leader) as [SimMember]
+        const [leader, member] = leaderAndOthers(world)
         writeAt(world, member, 1)
         submitAt(world, member, 3)
         world.runFor(ms)
@@ -71,13 +79,11 @@ export const sessions: readonly Scenario[] = [
     title: 'what is written after the end of a session fails, and leaves no ephemeral node behind',
     play() {
       const world = worldOf(durable(3), { latencyMs: 10 })
-      const leader = startAndServe(world)
-      const [a, b] = others(world, leader) as [SimMember, SimMember]
+      const [, a, b] = leaderAndOthers(world)
       writeAt(world, a, 1)
       const session = world.sessions[0]
       assert.ok(session !== undefined)
-      a.host.write({ type: 'create', path: '/e', data, mode: 'ephemeral' })
-      assert.ok(world.runFor(3000, () => !a.host.isWaiting))
+      performAt(world, a, { type: 'create', path: '/e', data, mode: 'ephemeral' })
       // A late write that arrives after the session's end.
       const late = {
         type: 'write',
@@ -106,14 +112,11 @@ export const sessions: readonly Scenario[] = [
     play() {
       for (const entries of [0, 1000]) {
         const world = worldOf(durable(3), { tail: { entries, bytes: 1 << 20 } })
-        const leader = startAndServe(world)
-        const [down, owner] = others(world, leader) as [SimMember, SimMember]
+        const [, down, owner] = leaderAndOthers(world)
         writeAt(world, owner, 1)
-        owner.host.write({ type: 'create', path: '/e', data, mode: 'ephemeral' })
-        assert.ok(world.runFor(3000, () => !owner.host.isWaiting))
+        performAt(world, owner, { type: 'create', path: '/e', data, mode: 'ephemeral' })
         down.crash()
-        owner.host.write({ type: 'closeSession' })
-        assert.ok(world.runFor(3000, () => !owner.host.isWaiting))
+        performAt(world, owner, { type: 'closeSession' })
         down.start()
         settle(world)
         assert.equal(down.peer?.state.tree.find('/e'), undefined)
@@ -127,10 +130,8 @@ export const sessions: readonly Scenario[] = [
       const world = worldOf(durable(3), { sessionTimeoutsMs: [2000] })
       startAndServe(world)
       const [a] = world.members as [SimMember]
-      a.host.openSession(2000)
-      assert.ok(world.runFor(3000, () => !a.host.isWaiting))
-      a.host.write({ type: 'create', path: '/e', data, mode: 'ephemeral' })
-      assert.ok(world.runFor(3000, () => !a.host.isWaiting))
+      openAt(world, a, 2000)
+      performAt(world, a, { type: 'create', path: '/e', data, mode: 'ephemeral' })
       for (const member of world.members) member.crash()
       world.startAll()
       settle(world)
@@ -143,16 +144,10 @@ export const sessions: readonly Scenario[] = [
       'an answer that waited for the disk of a lone leader does not reach the next process of the member that asked',
     mutants: ['O6'],
     play() {
-      const world = worldOf(
-        specsOf(1, 1, () => true),
-        { diskMs: 60, sessionTimeoutsMs: [2000] },
-      )
-      const leader = startAndServe(world)
-      const [asker] = others(world, leader) as [SimMember]
-      asker.host.openSession(8000)
-      assert.ok(world.runFor(3000, () => !asker.host.isWaiting))
-      asker.host.write({ type: 'create', path: '/e', data, mode: 'ephemeral' })
-      assert.ok(world.runFor(3000, () => !asker.host.isWaiting))
+      const world = worldOf(durable(1, 1), { diskMs: 60, sessionTimeoutsMs: [2000] })
+      const [leader, asker] = leaderAndOthers(world)
+      openAt(world, asker, 8000)
+      performAt(world, asker, { type: 'create', path: '/e', data, mode: 'ephemeral' })
       const proofs = (): number => world.marks.get('heartbeat.provesDisk') ?? 0
       for (let round = 0; round < 5; round += 1) {
         const before = proofs()
@@ -169,8 +164,7 @@ export const sessions: readonly Scenario[] = [
     mutants: ['O7', 'O8'],
     play() {
       const world = worldOf(durable(5), { sessionTimeoutsMs: [1200] })
-      const leader = startAndServe(world)
-      const [asker, ...silent] = others(world, leader) as [SimMember, ...SimMember[]]
+      const [leader, asker, ...silent] = leaderAndOthers(world)
       asker.host.openSession(8000)
       world.runFor(3000)
       for (const voter of silent) world.network.block(voter, leader)
@@ -189,8 +183,7 @@ export const sessions: readonly Scenario[] = [
     title: 'a session that has moved is where it moved to, whatever its old host still sends',
     play() {
       const world = worldOf(durable(3), { latencyMs: 2 })
-      const leader = startAndServe(world)
-      const [a, b] = others(world, leader) as [SimMember, SimMember]
+      const [leader, a, b] = leaderAndOthers(world)
       writeAt(world, a, 1)
       world.network.hold(a, leader, 'request')
       const session = world.sessions[0]
@@ -219,10 +212,8 @@ export const sessions: readonly Scenario[] = [
     title: 'a deposed leader that wakes up with expiries due ends no session',
     play() {
       const world = worldOf(durable(3), { sessionTimeoutsMs: [3000] })
-      const leader = startAndServe(world)
-      const [a] = others(world, leader) as [SimMember]
-      a.host.openSession(3000)
-      assert.ok(world.runFor(3000, () => !a.host.isWaiting))
+      const [leader, a] = leaderAndOthers(world)
+      openAt(world, a, 3000)
       const session = world.sessions[0]
       leader.pause()
       isolate(world, leader)
@@ -239,37 +230,31 @@ export const sessions: readonly Scenario[] = [
     origin: 'kafkajs#1616',
     title: 'a leader whose process stood still blames no session for it: what was on its way counts',
     mutants: ['M66'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed, sessionTimeoutsMs: [1000] })
-        const leader = startAndServe(world)
-        const [a] = others(world, leader) as [SimMember]
-        for (const member of [a, leader]) {
-          member.host.openSession(1000)
-          assert.ok(world.runFor(3000, () => !member.host.isWaiting))
-        }
-        world.runFor(seed * 61)
-        world.network.hold(a, leader, 'heartbeat')
-        leader.pause()
-        world.runFor(1500)
-        leader.resume()
-        world.runFor(20)
-        world.network.release(a, leader)
-        world.runFor(2000)
-        for (const { state } of world.sessions) assert.equal(state, 'open')
-        settle(world)
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed, sessionTimeoutsMs: [1000] })
+      const [leader, a] = leaderAndOthers(world)
+      for (const member of [a, leader]) {
+        openAt(world, member, 1000)
       }
-    },
+      world.runFor(seed * 61)
+      world.network.hold(a, leader, 'heartbeat')
+      leader.pause()
+      world.runFor(1500)
+      leader.resume()
+      world.runFor(20)
+      world.network.release(a, leader)
+      world.runFor(2000)
+      for (const { state } of world.sessions) assert.equal(state, 'open')
+      settle(world)
+    }),
   },
   {
     origin: 'etcd#20616',
     title: 'who asks to keep a session alive whose end is in the log is told that it ends',
     play() {
       const world = worldOf(durable(3), { latencyMs: 1, sessionTimeoutsMs: [1000] })
-      const leader = startAndServe(world)
-      const [slowA, slowB] = others(world, leader) as [SimMember, SimMember]
-      slowA.host.openSession(1000)
-      assert.ok(world.runFor(3000, () => !slowA.host.isWaiting))
+      const [leader, slowA, slowB] = leaderAndOthers(world)
+      openAt(world, slowA, 1000)
       const session = world.sessions[0]
       assert.ok(session !== undefined)
       session.isSilent = true
@@ -306,8 +291,7 @@ export const sessions: readonly Scenario[] = [
           { type: 'delete', path: '/nowhere', version: -1 },
         ],
       })
-      a.host.write({ type: 'create', path: '/m/x-', data: bytes, mode: 'persistent-sequential' })
-      assert.ok(world.runFor(3000, () => !a.host.isWaiting))
+      performAt(world, a, { type: 'create', path: '/m/x-', data: bytes, mode: 'persistent-sequential' })
       settle(world)
       assert.deepEqual(a.peer?.state.tree.find('/m')?.childNames(), ['x-0000000000'])
       assert.equal(a.peer?.state.tree.find('/m')?.stat().version, 0)

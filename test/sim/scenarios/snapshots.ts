@@ -2,10 +2,19 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { specsOf } from '../specs.ts'
-import { durable, others, startAndServe, startFounders, submitAt, worldOf, writeAt } from '../stage.ts'
+import {
+  durable,
+  leaderAndOthers,
+  performAt,
+  startAndServe,
+  startFounders,
+  submitAt,
+  worldOf,
+  writeAt,
+} from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 const noTail = { entries: 0, bytes: 0 }
 
@@ -39,20 +48,18 @@ export const snapshots: readonly Scenario[] = [
     shows: 'SY10',
     title: 'a snapshot is durable before NEWLEADER is acknowledged, and what follows it fits',
     mutants: ['X62'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed, tail: noTail, diskMs: 4 })
-        const { leader, member } = laggard(world)
-        member.start()
-        assert.ok(world.runFor(3000, () => world.isServing()))
-        leader.crash()
-        world.runFor(2000, () => world.leader !== undefined)
-        member.crash()
-        member.start()
-        leader.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed, tail: noTail, diskMs: 4 })
+      const { leader, member } = laggard(world)
+      member.start()
+      assert.ok(world.runFor(3000, () => world.isServing()))
+      leader.crash()
+      world.runFor(2000, () => world.leader !== undefined)
+      member.crash()
+      member.start()
+      leader.start()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-4352',
@@ -60,17 +67,12 @@ export const snapshots: readonly Scenario[] = [
     title: 'a newcomer gets a snapshot where the log begins with one',
     mutants: ['M28'],
     play() {
-      const world = worldOf(
-        specsOf(3, 1, () => true),
-        { tail: noTail, checkpointEvery: 5 },
-      )
+      const world = worldOf(durable(3, 1), { tail: noTail, checkpointEvery: 5 })
       const [a, b, c, joiner] = world.members as [SimMember, SimMember, SimMember, SimMember]
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
+      startFounders(world, 3)
       writeAt(world, a, 12)
       for (const member of [a, b, c]) member.crash()
-      for (const member of [a, b, c]) member.start()
-      assert.ok(world.runFor(5000, () => world.isServing([a, b, c])))
+      startFounders(world, 3)
       c.crash()
       writeAt(world, a, 5)
       c.start()
@@ -100,16 +102,13 @@ export const snapshots: readonly Scenario[] = [
     play() {
       const world = worldOf(durable(3), { tail: noTail })
       const { leader, member, other } = laggard(world, 2)
-      const write = (operation: Parameters<SimMember['host']['write']>[0]): void => {
-        other.host.write(operation)
-        assert.ok(world.runFor(3000, () => !other.host.isWaiting))
-      }
+
       const data = new Uint8Array([1, 2, 3])
-      write({ type: 'create', path: '/p', data, mode: 'persistent' })
-      write({ type: 'create', path: '/p/q', data, mode: 'ephemeral' })
-      write({ type: 'create', path: '/p/r', data, mode: 'persistent' })
-      write({ type: 'delete', path: '/p/q', version: -1 })
-      write({ type: 'setData', path: '/p/r', data, version: 0 })
+      performAt(world, other, { type: 'create', path: '/p', data, mode: 'persistent' })
+      performAt(world, other, { type: 'create', path: '/p/q', data, mode: 'ephemeral' })
+      performAt(world, other, { type: 'create', path: '/p/r', data, mode: 'persistent' })
+      performAt(world, other, { type: 'delete', path: '/p/q', version: -1 })
+      performAt(world, other, { type: 'setData', path: '/p/r', data, version: 0 })
       member.start()
       settle(world)
       assert.ok(world.marks.has('sync.snapshot'))
@@ -126,8 +125,7 @@ export const snapshots: readonly Scenario[] = [
       let resumed = 0
       for (let seed = 1; seed <= 20; seed += 1) {
         const world = worldOf(durable(3), { seed, isChoppy: true, tail: noTail, chunkBytesMax: 1, latencyMs: 5 })
-        const leader = startAndServe(world)
-        const [follower, other] = others(world, leader) as [SimMember, SimMember]
+        const [leader, follower, other] = leaderAndOthers(world)
         follower.crash()
         writeAt(world, other, 30)
         follower.start()
@@ -146,32 +144,24 @@ export const snapshots: readonly Scenario[] = [
     shows: 'SY18',
     title: 'a synchronization sends one snapshot to several learners at once, and to who comes late the next one',
     isLong: true,
-    play() {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const world = worldOf(
-          specsOf(3, 3, () => true),
-          { seed, tail: noTail, chunkBytesMax: 1, latencyMs: 5 },
-        )
-        const leader = startFounders(world, 3)
-        writeAt(world, leader, 150)
-        const [late, ...early] = world.members.slice(3) as SimMember[]
-        for (const member of early) member.start()
-        world.runFor(2000, () => (leader.peer?.zab.stream?.dropped ?? 0) > 0)
-        late?.start()
-        world.network.reset(early[0] as SimMember, leader)
-        assert.ok(world.runFor(1000, () => world.marks.has('sync.snapshotAwaited')))
-        submitAt(world, leader, 10)
-        settle(world)
-      }
-    },
+    play: forSeeds(4, (seed) => {
+      const world = worldOf(durable(3, 3), { seed, tail: noTail, chunkBytesMax: 1, latencyMs: 5 })
+      const leader = startFounders(world, 3)
+      writeAt(world, leader, 150)
+      const [late, ...early] = world.members.slice(3) as SimMember[]
+      for (const member of early) member.start()
+      world.runFor(2000, () => (leader.peer?.zab.stream?.dropped ?? 0) > 0)
+      late?.start()
+      world.network.reset(early[0] as SimMember, leader)
+      assert.ok(world.runFor(1000, () => world.marks.has('sync.snapshotAwaited')))
+      submitAt(world, leader, 10)
+      settle(world)
+    }),
   },
   {
     title: 'a synchronization does not wait for a learner that stands still in the middle of a snapshot',
     play() {
-      const world = worldOf(
-        specsOf(3, 2, () => true),
-        { tail: noTail, chunkBytesMax: 1, latencyMs: 5 },
-      )
+      const world = worldOf(durable(3, 2), { tail: noTail, chunkBytesMax: 1, latencyMs: 5 })
       const leader = startFounders(world, 3)
       writeAt(world, leader, 40)
       const [slow, other] = world.members.slice(3) as [SimMember, SimMember]

@@ -5,9 +5,10 @@ import { zxidPlus, zxidZero } from '../../../lib/core/zab/zxid.ts'
 import type { CoreWorld } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, isolate, others, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import { durable, isolate, leaderAndOthers, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
+import { forSeeds } from './scenario.ts'
 
 export const synchronization: readonly Scenario[] = [
   {
@@ -25,19 +26,17 @@ export const synchronization: readonly Scenario[] = [
     shows: 'SY16',
     title: 'what is proposed and committed between NEWLEADER and UPTODATE is applied once, in order',
     mutants: ['X12'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const { leader, member, other } = laggard(world, 3)
-        member.start()
-        world.network.hold(member, leader, 'ackNewLeader')
-        assert.ok(world.runFor(3000, () => world.network.isHolding(member, leader)))
-        writeAt(world, other, 4)
-        world.network.release(member, leader)
-        writeAt(world, other, 2)
-        settle(world)
-      }
-    },
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed })
+      const { leader, member, other } = laggard(world, 3)
+      member.start()
+      world.network.hold(member, leader, 'ackNewLeader')
+      assert.ok(world.runFor(3000, () => world.network.isHolding(member, leader)))
+      writeAt(world, other, 4)
+      world.network.release(member, leader)
+      writeAt(world, other, 2)
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-4643',
@@ -84,8 +83,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['M11', 'M22'],
     play() {
       const world = worldOf(durable(3))
-      const old = startAndServe(world)
-      const [a, b] = others(world, old) as [SimMember, SimMember]
+      const [old, a, b] = leaderAndOthers(world)
       writeAt(world, old, 2)
       world.network.hold(old, b, 'propose')
       world.network.hold(a, old, 'ack')
@@ -113,8 +111,7 @@ export const synchronization: readonly Scenario[] = [
     play() {
       for (let seed = 1; seed <= 12; seed += 1) {
         const world = worldOf(durable(3), { seed, diskMs: 10, isChoppy: true, counterLast: 4 })
-        const leader = startAndServe(world)
-        const [a, b] = others(world, leader) as [SimMember, SimMember]
+        const [leader, a, b] = leaderAndOthers(world)
         submitAt(world, a, 5)
         submitAt(world, b, 5)
         world.runFor(seed * 3)
@@ -124,8 +121,7 @@ export const synchronization: readonly Scenario[] = [
       }
       // A learner that has not acknowledged NEWLEADER does not count, however long its log.
       const world = worldOf(durable(3))
-      const leader = startAndServe(world)
-      const [a, b] = others(world, leader) as [SimMember, SimMember]
+      const [leader, a, b] = leaderAndOthers(world)
       writeAt(world, leader, 2)
       world.network.reset(a, leader)
       world.network.hold(a, leader, 'ackNewLeader')
@@ -210,18 +206,16 @@ export const synchronization: readonly Scenario[] = [
     shows: 'SY7',
     title: 'a member whose disk fails in a truncation stops, and has cut or not when it is back',
     mutants: ['M18b'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 3 })
-        const { old } = lostTail(world)
-        old.start()
-        world.runFor(2000, () => world.marks.has('sync.truncated'))
-        old.failNextCommit()
-        world.runFor(2000, () => !old.isUp)
-        old.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed, diskMs: 3 })
+      const { old } = lostTail(world)
+      old.start()
+      world.runFor(2000, () => world.marks.has('sync.truncated'))
+      old.failNextCommit()
+      world.runFor(2000, () => !old.isUp)
+      old.start()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-5094',
@@ -245,23 +239,21 @@ export const synchronization: readonly Scenario[] = [
     shows: 'SY12',
     title: 'whoever was synchronized while entries came in leads later without a hole',
     mutants: ['M21'],
-    play() {
-      for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed, latencyMs: 5, tail: { entries: 6, bytes: 1 << 20 } })
-        const { leader, member, other } = laggard(world)
-        member.start()
-        submitAt(world, other, 5)
-        assert.ok(world.runFor(5000, () => world.isServing() && !other.host.isWaiting))
-        other.crash()
-        writeAt(world, leader, 1)
-        leader.crash()
-        other.start()
-        assert.ok(world.runFor(5000, () => world.isServing([member, other])))
-        writeAt(world, other, 2)
-        leader.start()
-        settle(world)
-      }
-    },
+    play: forSeeds(6, (seed) => {
+      const world = worldOf(durable(3), { seed, latencyMs: 5, tail: { entries: 6, bytes: 1 << 20 } })
+      const { leader, member, other } = laggard(world)
+      member.start()
+      submitAt(world, other, 5)
+      assert.ok(world.runFor(5000, () => world.isServing() && !other.host.isWaiting))
+      other.crash()
+      writeAt(world, leader, 1)
+      leader.crash()
+      other.start()
+      assert.ok(world.runFor(5000, () => world.isServing([member, other])))
+      writeAt(world, other, 2)
+      leader.start()
+      settle(world)
+    }),
   },
   {
     origin: 'ZOOKEEPER-962',
@@ -311,8 +303,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['X13'],
     play() {
       const world = worldOf(durable(5))
-      const leader = startAndServe(world)
-      const [late, ...mates] = others(world, leader) as [SimMember, ...SimMember[]]
+      const [leader, late, ...mates] = leaderAndOthers(world)
       writeAt(world, leader, 2)
       late.crash()
       for (const mate of mates) world.network.hold(mate, leader, 'ack')
@@ -329,18 +320,14 @@ export const synchronization: readonly Scenario[] = [
     title: 'a synchronization survives a crash at each step of a TRUNC',
     isLong: true,
     play() {
-      crashAtEachStep('sync.truncated', {}, (world) => {
-        const { old } = lostTail(world)
-        return old
-      })
+      crashAtEachStep('sync.truncated', {}, (world) => lostTail(world).old)
     },
   },
   {
     title: 'a synchronization asks for a snapshot when a synchronization does not fit',
     play() {
       const world = worldOf(durable(3), { isChoppy: true }, { without: ['PossibleMessages'] })
-      const leader = startAndServe(world)
-      const [follower, other] = others(world, leader) as [SimMember, SimMember]
+      const [leader, follower, other] = leaderAndOthers(world)
       follower.crash()
       writeAt(world, other, 3)
       follower.start()
@@ -362,8 +349,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a synchronization never applies a proposal after a gap',
     play() {
       const world = worldOf(durable(3), {}, { without: ['PossibleMessages'] })
-      const leader = startAndServe(world)
-      const [follower, other] = others(world, leader) as [SimMember, SimMember]
+      const [leader, follower, other] = leaderAndOthers(world)
       writeAt(world, other, 3)
       const batch = leader.log.at(-1)
       assert.ok(batch !== undefined)
