@@ -1,20 +1,8 @@
 /** The command line, in this process, against members on loopback. */
 import assert from 'node:assert/strict'
-import {
-  chmodSync,
-  chownSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { chmodSync, chownSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { MemoryLevel } from 'memory-level'
 import type { EnsembleStatus } from '../../adapters/cli/commands/status.ts'
 import type { CopyCounts } from '../../adapters/cli/copy-tree.ts'
@@ -27,6 +15,7 @@ import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import type { NodeView, SessionList } from '../../lib/operator/index.ts'
 import type { Storage } from '../../lib/ports/index.ts'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { memberTls } from './certificates.ts'
 
 interface Output {
@@ -85,26 +74,25 @@ describe('embedded-coord', () => {
 
   it('trusts no socket that another user can have put into a directory', async function () {
     if (process.platform !== 'linux') this.skip()
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-cli-'))
+    using folder = new TempFolder()
     const before = process.cwd()
-    const server = createServer().listen(join(folder, 'other'))
-    symlinkSync(join(folder, 'other'), join(folder, 'host-1'))
-    const linked = await cli(['ls', '--share', folder, '--timeout', '0.1'])
+    const server = createServer().listen(folder.at('other'))
+    symlinkSync(folder.at('other'), folder.at('host-1'))
+    const linked = await cli(['ls', '--share', folder.path, '--timeout', '0.1'])
     assert.match(linked.error, /host-1 is no socket of the directory's owner/)
-    process.chdir(folder)
-    const isAsked = (): boolean => new Ensemble({}, {}).addresses[0] === `share:${realpathSync(folder)}`
+    process.chdir(folder.path)
+    const isAsked = (): boolean => new Ensemble({}, {}).addresses[0] === `share:${realpathSync(folder.path)}`
     assert.equal(isAsked(), true)
-    chmodSync(folder, 0o1777)
+    chmodSync(folder.path, 0o1777)
     assert.equal(isAsked(), false)
-    assert.match((await cli(['ls', '--share', folder])).error, /other users can write to it/)
+    assert.match((await cli(['ls', '--share', folder.path])).error, /other users can write to it/)
     if (process.getuid?.() === 0) {
-      chmodSync(folder, 0o700)
-      chownSync(folder, 65_534, 65_534)
+      chmodSync(folder.path, 0o700)
+      chownSync(folder.path, 65_534, 65_534)
       assert.equal(isAsked(), false)
     }
     process.chdir(before)
     server.close()
-    rmSync(folder, { recursive: true })
   })
 
   it('takes common options before the command, too', async () => {
@@ -252,12 +240,11 @@ describe('embedded-coord', () => {
   })
 
   it('reads secrets from files, and prints no password of an address', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-cli-'))
-    const file = join(folder, 'secret')
+    using folder = new TempFolder()
+    const file = folder.at('secret')
     writeFileSync(file, `${secret}\n`)
     assert.equal((await cli(['ls'], { COORD_SECRET: undefined, COORD_SECRET_FILE: file })).code, 0)
     assert.equal((await cli(['ls'], { COORD_SECRET: undefined, COORD_SECRET_FILE: `${file}-none` })).code, 64)
-    rmSync(folder, { recursive: true })
     const port = (await freePorts(1))[0] ?? 0
     for (const words of [
       ['get', '/', '--url', `wss://user:hidden@127.0.0.1:${port}/coord`],
@@ -273,8 +260,8 @@ describe('embedded-coord', () => {
   })
 
   it('saves the tree to a file, whole or not at all, and proves files', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-cli-'))
-    const file = join(folder, 'tree')
+    using folder = new TempFolder()
+    const file = folder.at('tree')
     await coord.create('/large', 'x'.repeat(900_000))
     const saved = await json<{ digest: string }>('snapshot', file)
     const found = await json<{ digest: string }>('verify', file)
@@ -284,9 +271,8 @@ describe('embedded-coord', () => {
     writeFileSync(file, bytes)
     const { code, error } = await cli(['verify', file])
     assert.deepEqual([code, /damaged/.test(error)], [1, true])
-    assert.deepEqual(readdirSync(folder), ['tree'])
+    assert.deepEqual(readdirSync(folder.path), ['tree'])
     await coord.delete('/large')
-    rmSync(folder, { recursive: true })
   })
 
   it('copies trees from ZooKeeper and back, with ACLs, as often as it is told', async () => {

@@ -1,21 +1,18 @@
 /** A file of addresses, changed in the ways of people and orchestrators. */
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { fileDiscovery } from '../../adapters/discovery-file/index.ts'
 import { discoverySuite } from '../../lib/suites/index.ts'
+import { folderFor } from '../temp-folder.ts'
 
 const { signal } = new AbortController()
 
 describe('discovery by a file', () => {
-  let folder = ''
+  const folder = folderFor('each')
   let file = ''
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-    file = join(folder, 'peers')
+    file = folder.at('peers')
   })
-  afterEach(() => rm(folder, { recursive: true }))
 
   discoverySuite({
     test: it,
@@ -55,17 +52,17 @@ describe('discovery by a file', () => {
       ['one', 'ws://a:1'],
       ['two', 'ws://b:2'],
     ] as const) {
-      await mkdir(join(folder, version))
-      await writeFile(join(folder, version, 'peers'), address)
+      await mkdir(folder.at(version))
+      await writeFile(folder.at(version, 'peers'), address)
     }
-    await symlink(join(folder, 'one'), join(folder, 'data'))
-    const discovery = fileDiscovery(join(folder, 'data', 'peers'))
+    await symlink(folder.at('one'), folder.at('data'))
+    const discovery = fileDiscovery(folder.at('data', 'peers'))
     assert.deepEqual(await discovery.find(signal), ['ws://a:1'])
-    await symlink(join(folder, 'two'), join(folder, 'next'))
-    await rename(join(folder, 'next'), join(folder, 'data'))
+    await symlink(folder.at('two'), folder.at('next'))
+    await rename(folder.at('next'), folder.at('data'))
     assert.deepEqual(await discovery.find(signal), ['ws://b:2'])
-    await writeFile(join(folder, 'draft'), 'ws://c:3')
-    await rename(join(folder, 'draft'), join(folder, 'two', 'peers'))
+    await writeFile(folder.at('draft'), 'ws://c:3')
+    await rename(folder.at('draft'), folder.at('two', 'peers'))
     assert.deepEqual(await discovery.find(signal), ['ws://c:3'])
   })
 

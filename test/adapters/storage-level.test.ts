@@ -12,6 +12,7 @@ import type { CoordError } from '../../lib/base/errors.ts'
 import type { LogRecord, Storage, StorageChange, StoredState } from '../../lib/ports/index.ts'
 import { type StorageFixture, storageSuite } from '../../lib/suites/index.ts'
 import { copyInUse } from '../copy-in-use.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { type Fault, FaultyLevel } from './faulty-level.ts'
 
 describe('storage-level', () => {
@@ -59,12 +60,11 @@ describe('storage-level', () => {
 
   describe('durable', () => {
     it('is true where the database is permanent, unless said otherwise', async () => {
-      await withDirectory(async (directory) => {
-        const db = new ClassicLevel(directory)
-        assert.equal(levelStorage(db).durable, true)
-        assert.equal(levelStorage(db, { durable: false }).durable, false)
-        await db.close()
-      })
+      using directory = new TempFolder()
+      const db = new ClassicLevel(directory.path)
+      assert.equal(levelStorage(db).durable, true)
+      assert.equal(levelStorage(db, { durable: false }).durable, false)
+      await db.close()
       assert.equal(levelStorage(new MemoryLevel()).durable, false)
     })
 
@@ -166,16 +166,15 @@ describe('storage-level', () => {
 
   describe('a store that another process uses', () => {
     it('LG14: is COORD_STORE_LOCKED, and names the directory', async () => {
-      await withDirectory(async (directory) => {
-        const first = levelStorage(new ClassicLevel(directory))
-        await first.open()
-        const second = levelStorage(new ClassicLevel(directory))
-        const error = await rejection(second.open())
-        assert.equal(Reflect.get(error, 'code'), 'COORD_STORE_LOCKED')
-        assert.equal(error.message, `another process uses the store ${directory}`)
-        await second.close()
-        await first.close()
-      })
+      using directory = new TempFolder()
+      const first = levelStorage(new ClassicLevel(directory.path))
+      await first.open()
+      const second = levelStorage(new ClassicLevel(directory.path))
+      const error = await rejection(second.open())
+      assert.equal(Reflect.get(error, 'code'), 'COORD_STORE_LOCKED')
+      assert.equal(error.message, `another process uses the store ${directory.path}`)
+      await second.close()
+      await first.close()
     })
 
     it('is COORD_STORE_FAILED where a directory cannot be made', async () => {
@@ -192,11 +191,10 @@ describe('storage-level', () => {
   describe('damage below LevelDB', () => {
     // It silently skips the damaged block of 32 KiB, and continues behind it.
     it('LG8: a flipped bit in the middle of its write-ahead log is found', async () => {
-      await withDirectory(async (directory) => {
-        await write(new ClassicLevel(directory), ...manyChanges(1_000))
-        await flipBit(directory, 0.5)
-        await assert.rejects(read(new ClassicLevel(directory)), { code: 'COORD_STORE_DAMAGED' })
-      })
+      using directory = new TempFolder()
+      await write(new ClassicLevel(directory.path), ...manyChanges(1_000))
+      await flipBit(directory.path, 0.5)
+      await assert.rejects(read(new ClassicLevel(directory.path)), { code: 'COORD_STORE_DAMAGED' })
     })
 
     const damagedFiles: { what: string; damage: (directory: string) => Promise<void> }[] = [
@@ -212,79 +210,73 @@ describe('storage-level', () => {
     ]
     for (const { what, damage } of damagedFiles) {
       it(`${what} is found, changes nothing, and is mended by a reset`, async () => {
-        await withDirectory(async (directory) => {
-          // The second opening turns the log into a table; later writes are in the log.
-          await write(new ClassicLevel(directory), ...bigChanges(60))
-          await write(new ClassicLevel(directory), ...bigChanges(120).slice(60))
-          await damage(directory)
-          for (let attempt = 0; attempt < 2; attempt += 1) {
-            await assert.rejects(read(new ClassicLevel(directory)), { code: 'COORD_STORE_DAMAGED' })
-          }
-          const storage = levelStorage(new ClassicLevel(directory))
-          await assert.rejects(storage.open(), { code: 'COORD_STORE_DAMAGED' })
-          await assert.rejects(storage.commit({ append: [record(2_001)] }), { code: 'COORD_STORE_FAILED' })
-          await storage.commit({ reset: true, values: new Map([['id', bytes(7)]]), append: [record(5)] })
-          await storage.commit({ append: [record(6)] })
-          await storage.close()
-          const { values, records } = await read(new ClassicLevel(directory))
-          assert.deepEqual([...values.keys()], ['id'])
-          assert.deepEqual(
-            records.map(({ last }) => last),
-            [5n, 6n],
-          )
-        })
+        using directory = new TempFolder()
+        // The second opening turns the log into a table; later writes are in the log.
+        await write(new ClassicLevel(directory.path), ...bigChanges(60))
+        await write(new ClassicLevel(directory.path), ...bigChanges(120).slice(60))
+        await damage(directory.path)
+        for (let attempt = 0; attempt < 2; attempt += 1) {
+          await assert.rejects(read(new ClassicLevel(directory.path)), { code: 'COORD_STORE_DAMAGED' })
+        }
+        const storage = levelStorage(new ClassicLevel(directory.path))
+        await assert.rejects(storage.open(), { code: 'COORD_STORE_DAMAGED' })
+        await assert.rejects(storage.commit({ append: [record(2_001)] }), { code: 'COORD_STORE_FAILED' })
+        await storage.commit({ reset: true, values: new Map([['id', bytes(7)]]), append: [record(5)] })
+        await storage.commit({ append: [record(6)] })
+        await storage.close()
+        const { values, records } = await read(new ClassicLevel(directory.path))
+        assert.deepEqual([...values.keys()], ['id'])
+        assert.deepEqual(
+          records.map(({ last }) => last),
+          [5n, 6n],
+        )
       })
     }
 
     it('a manifest that is cut short, anywhere, is found, or gives an earlier moment, whole', async () => {
-      await withDirectory(async (directory) => {
-        await write(new ClassicLevel(directory), ...bigChanges(60))
-        await write(new ClassicLevel(directory), ...bigChanges(120).slice(60))
-        const [file] = (await readdir(directory)).filter((name) => name.startsWith('MANIFEST-'))
-        const manifest = join(directory, file as string)
-        const whole = await readFile(manifest)
-        const outcomes = new Set<string>()
-        for (const part of [0, 0.2, 0.4, 0.6, 0.8, 0.99]) {
-          const copy = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-          await cp(directory, copy, { recursive: true })
-          await writeFile(join(copy, file as string), whole.subarray(0, Math.floor(part * whole.length)))
-          try {
-            const { records } = await read(new ClassicLevel(copy))
-            outcomes.add('earlier')
-            assert.deepEqual(
-              records.map(({ last }) => last),
-              records.map((_, index) => BigInt(index + 1)),
-            )
-          } catch (error) {
-            assert.equal((error as CoordError).code, 'COORD_STORE_DAMAGED', String(error))
-            outcomes.add('damaged')
-          } finally {
-            await rm(copy, { recursive: true })
-          }
+      using directory = new TempFolder()
+      await write(new ClassicLevel(directory.path), ...bigChanges(60))
+      await write(new ClassicLevel(directory.path), ...bigChanges(120).slice(60))
+      const [file] = (await readdir(directory.path)).filter((name) => name.startsWith('MANIFEST-'))
+      const manifest = directory.at(file as string)
+      const whole = await readFile(manifest)
+      const outcomes = new Set<string>()
+      for (const part of [0, 0.2, 0.4, 0.6, 0.8, 0.99]) {
+        using copy = new TempFolder()
+        await cp(directory.path, copy.path, { recursive: true })
+        await writeFile(copy.at(file as string), whole.subarray(0, Math.floor(part * whole.length)))
+        try {
+          const { records } = await read(new ClassicLevel(copy.path))
+          outcomes.add('earlier')
+          assert.deepEqual(
+            records.map(({ last }) => last),
+            records.map((_, index) => BigInt(index + 1)),
+          )
+        } catch (error) {
+          assert.equal((error as CoordError).code, 'COORD_STORE_DAMAGED', String(error))
+          outcomes.add('damaged')
         }
-        assert.ok(outcomes.has('damaged'))
-      })
+      }
+      assert.ok(outcomes.has('damaged'))
     })
 
     it('a directory whose first opening was cut short is a new one', async () => {
-      await withDirectory(async (directory) => {
-        await writeFile(join(directory, 'MANIFEST-000001'), '')
-        await write(new ClassicLevel(directory), ...manyChanges(3))
-        assert.equal((await read(new ClassicLevel(directory))).records.length, 3)
-      })
+      using directory = new TempFolder()
+      await writeFile(directory.at('MANIFEST-000001'), '')
+      await write(new ClassicLevel(directory.path), ...manyChanges(3))
+      assert.equal((await read(new ClassicLevel(directory.path))).records.length, 3)
     })
 
     it('a tail cut off in the middle of a change loses that change and those after it, nothing else', async () => {
-      await withDirectory(async (directory) => {
-        await write(new ClassicLevel(directory), ...manyChanges(200))
-        await cutTail(directory, 1_000)
-        const { records } = await read(new ClassicLevel(directory))
-        assert(records.length < 200 && records.length > 100)
-        assert.deepEqual(
-          records.map(({ last }) => last),
-          records.map((_, index) => BigInt(index + 1)),
-        )
-      })
+      using directory = new TempFolder()
+      await write(new ClassicLevel(directory.path), ...manyChanges(200))
+      await cutTail(directory.path, 1_000)
+      const { records } = await read(new ClassicLevel(directory.path))
+      assert(records.length < 200 && records.length > 100)
+      assert.deepEqual(
+        records.map(({ last }) => last),
+        records.map((_, index) => BigInt(index + 1)),
+      )
     })
   })
 })
@@ -506,15 +498,6 @@ async function read(db: Level): Promise<StoredState> {
     return await storage.open()
   } finally {
     await storage.close()
-  }
-}
-
-async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-  try {
-    await run(directory)
-  } finally {
-    await rm(directory, { recursive: true })
   }
 }
 

@@ -1,8 +1,6 @@
 /** The stack of each error names the function of the application that made the call, however the error came to be. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { connect } from '../../adapters/clients/client.ts'
 import { Session } from '../../lib/api/session.ts'
 import { codecOf, type ValueCodec } from '../../lib/api/values.ts'
@@ -13,6 +11,7 @@ import type { SessionDoor } from '../../lib/ports/session-link.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
 import { SystemEntropy } from '../../lib/runtime/machine/system-entropy.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 /** Awaits what fails, as an application does, and returns the error. */
 async function ofApplication(call: () => Promise<unknown>): Promise<CoordError> {
@@ -128,22 +127,18 @@ describe('the stack of an error has the function of the application', () => {
   })
 
   it('for what fails before there is a coord, and for files', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-'))
-    try {
-      const missing = await ofApplication(() => joinEnsemble({ restoreFrom: join(folder, 'missing') }))
-      assert.equal(missing.code, 'COORD_SNAPSHOT_FAILED')
-      assertNamed(missing, 'joinEnsemble')
-      const late = await ofApplication(() =>
-        joinEnsemble({ listen: { port: 0, host: '127.0.0.1' }, peers: ['ws://127.0.0.1:9'], joinTimeoutMs: 50 }),
-      )
-      assertNamed(late, 'joinEnsemble')
-      const unheard = await ofApplication(() => connect('ws://127.0.0.1:9', { connectTimeoutMs: 50, onWaiting() {} }))
-      assertNamed(unheard, 'connect')
-      writeFileSync(join(folder, 'file'), 'no snapshot')
-      assertNamed(await ofApplication(() => verifySnapshot(join(folder, 'file'))), 'verifySnapshot')
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    using folder = new TempFolder()
+    const missing = await ofApplication(() => joinEnsemble({ restoreFrom: folder.at('missing') }))
+    assert.equal(missing.code, 'COORD_SNAPSHOT_FAILED')
+    assertNamed(missing, 'joinEnsemble')
+    const late = await ofApplication(() =>
+      joinEnsemble({ listen: { port: 0, host: '127.0.0.1' }, peers: ['ws://127.0.0.1:9'], joinTimeoutMs: 50 }),
+    )
+    assertNamed(late, 'joinEnsemble')
+    const unheard = await ofApplication(() => connect('ws://127.0.0.1:9', { connectTimeoutMs: 50, onWaiting() {} }))
+    assertNamed(unheard, 'connect')
+    writeFileSync(folder.at('file'), 'no snapshot')
+    assertNamed(await ofApplication(() => verifySnapshot(folder.at('file'))), 'verifySnapshot')
   })
 
   it('and the error of a lock’s time limit has the lock and its holder', async () => {

@@ -1,20 +1,16 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Place, placeOfServer, placesOfDirectory } from '../../lib/base/place.ts'
 import { freePorts } from '../free-ports.ts'
+import { folderFor } from '../temp-folder.ts'
 
 const namesOf = (places: readonly (Place | undefined)[]): unknown[] => places.map((place) => place?.name)
 
 describe('a place', () => {
-  let folder: string
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'place-'))
-  })
-  afterEach(() => rmSync(folder, { recursive: true, force: true }))
+  const folder = folderFor('each')
 
   it('of a server is its port, whatever its address is, and is open as long as it listens', async () => {
     const server = createServer()
@@ -42,22 +38,22 @@ describe('a place', () => {
 
   it('of a server on a Unix socket is the name of that in its directory', async function () {
     if (process.platform === 'win32') this.skip()
-    symlinkSync(folder, `${folder}-link`)
+    symlinkSync(folder.path, `${folder.path}-link`)
     const places: (Place | undefined)[] = []
-    for (const path of [folder, `${folder}-link`]) {
+    for (const path of [folder.path, `${folder.path}-link`]) {
       const server = createServer()
       await once(server.listen(join(path, 'app.sock')), 'listening')
       places.push(placeOfServer(server))
       server.close()
       await once(server, 'close')
     }
-    rmSync(`${folder}-link`)
+    rmSync(`${folder.path}-link`)
     assert.ok(places[0] !== undefined)
     assert.equal(places[0].name, places[1]?.name)
   })
 
   it('of a directory is known after that was moved, and after it was deleted and made again', () => {
-    const path = join(folder, 'coord')
+    const path = folder.at('coord')
     mkdirSync(path)
     const [own, named] = namesOf(placesOfDirectory(path))
     const [{ isOpen }] = placesOfDirectory(path) as [Place]

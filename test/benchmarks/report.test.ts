@@ -1,15 +1,14 @@
 /** How the benchmarks evaluate their figures. `npm run bench -- --smoke`, in CI, shows that they measure anything. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdirSync, readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { cpuSeconds, residentMiB } from '../../benchmarks/processes.ts'
 import { compare } from '../../benchmarks/report/compare.ts'
 import { chartOf, type Measured, table, writeResults } from '../../benchmarks/report/write.ts'
 import { digits, quantile, ratios, spread } from '../../benchmarks/statistics.ts'
 import type { Row, Workload } from '../../benchmarks/workload.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const run = promisify(execFile)
 
@@ -79,24 +78,20 @@ describe('the figures of a benchmark', () => {
   })
 
   it('stay where a later run measured something else', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-'))
-    try {
-      const measured = (value: number): Measured => ({
-        what: 'Writes.',
-        at: '2026-01-01 00:00',
-        machine: 'a machine',
-        command: 'npm run bench',
-        rows: [row('embedded-coord', 'ops per CPU-s', [value])],
-      })
-      const workloads = { one: workload, other: workload }
-      writeResults(folder, workloads, { one: measured(1), other: measured(2) })
-      writeResults(folder, workloads, { other: measured(3) })
-      assert.deepEqual(readdirSync(folder).sort(), ['one.svg', 'other.svg', 'report.json', 'report.md'])
-      const report = readFileSync(join(folder, 'report.md'), 'utf8')
-      assert.ok(report.includes('| 1.00 |') && report.includes('| 3.00 |') && !report.includes('| 2.00 |'))
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    using folder = new TempFolder()
+    const measured = (value: number): Measured => ({
+      what: 'Writes.',
+      at: '2026-01-01 00:00',
+      machine: 'a machine',
+      command: 'npm run bench',
+      rows: [row('embedded-coord', 'ops per CPU-s', [value])],
+    })
+    const workloads = { one: workload, other: workload }
+    writeResults(folder.path, workloads, { one: measured(1), other: measured(2) })
+    writeResults(folder.path, workloads, { other: measured(3) })
+    assert.deepEqual(readdirSync(folder.path).sort(), ['one.svg', 'other.svg', 'report.json', 'report.md'])
+    const report = readFileSync(folder.at('report.md'), 'utf8')
+    assert.ok(report.includes('| 1.00 |') && report.includes('| 3.00 |') && !report.includes('| 2.00 |'))
   })
 
   it('come from what processes really use', () => {

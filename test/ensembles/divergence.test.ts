@@ -1,9 +1,7 @@
 /** A member whose state has diverged: what its application, its operator and its store see. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdir } from 'node:fs/promises'
 import type { Coord } from '../../lib/index.ts'
 import type { MemberLimits } from '../../lib/runtime/limits.ts'
 import type { Member } from '../../lib/runtime/member.ts'
@@ -11,6 +9,7 @@ import { writeSnapshotFile } from '../../lib/runtime/store/snapshot-file.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
 import { TestEnsemble } from '../../lib/testing/test-ensemble.ts'
 import { digestOfState } from '../core/tree/state.ts'
+import { folderFor } from '../temp-folder.ts'
 
 type Ensemble = TestEnsemble<number, string>
 
@@ -37,13 +36,7 @@ const createWith = (seed: number, limits: Partial<MemberLimits>): Promise<Ensemb
   TestEnsemble.create({ size: 3, seed, durable: true, valueEncoding: 'utf8' }, { limits })
 
 describe('a member whose state is not that of the others', () => {
-  let folder: string
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'divergence-'))
-  })
-  after(async () => {
-    await rm(folder, { recursive: true })
-  })
+  const folder = folderFor('all')
 
   for (const role of ['follower', 'leader']) {
     it(`SY19: is told, serves nobody, is repaired, and goes on with its sessions and watches: a ${role}`, async () => {
@@ -295,7 +288,7 @@ describe('a member whose state is not that of the others', () => {
     await using ensemble = await create(73)
     const wrong = inRole('follower', ensemble)
     const member = ensemble.members().find(({ self }) => self.id === wrong.member.id) as Member
-    const file = join(folder, 'wrong.snapshot')
+    const file = folder.at('wrong.snapshot')
     const source = await member.snapshotSource(undefined)
     const told = new Promise((resolve) => {
       wrong.member.on('warning', (text) => {
@@ -310,7 +303,7 @@ describe('a member whose state is not that of the others', () => {
       code: 'COORD_SNAPSHOT_FAILED',
       message: /differs from that of the others/,
     })
-    assert.deepEqual(await readdir(folder), [])
+    assert.deepEqual(await readdir(folder.path), [])
     const { nodes } = await wrong.exportSnapshot(file)
     assert.equal(nodes, member.state.tree.nodeCount)
   })

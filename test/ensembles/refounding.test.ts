@@ -1,12 +1,10 @@
 /** After a majority of in-memory members stops at once, a new ensemble starts with the best survivor's data. */
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import { readRestoration } from '../../lib/runtime/store/snapshot-file.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
+import { folderFor } from '../temp-folder.ts'
 
 /** Virtual time passes while files are read and written in real time. */
 async function until<T>(world: World, promise: Promise<T>): Promise<T> {
@@ -23,14 +21,10 @@ async function until<T>(world: World, promise: Promise<T>): Promise<T> {
 }
 
 describe('an ensemble of which a majority forgot', () => {
-  let folder: string
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'coord-'))
-  })
-  after(() => rm(folder, { recursive: true, force: true }))
+  const folder = folderFor('all')
 
   it('VO5: is founded anew with what its best survivor exports: as another one, with larger tokens', async () => {
-    const file = join(folder, 'best.snapshot')
+    const file = folder.at('best.snapshot')
     const world = new World({
       seed: 1,
       network: { delayMs: { min: 0, max: 0 } },
@@ -95,17 +89,15 @@ describe('an ensemble of which a majority forgot', () => {
 })
 
 describe('restoreFrom', () => {
-  let folder: string
+  const folder = folderFor('all')
   let file: string
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'coord-'))
-    file = join(folder, 'tree.snapshot')
+    file = folder.at('tree.snapshot')
     await using coord = await joinEnsemble()
     for (let index = 0; index < 3000; index += 1) void coord.create(`/kept-${index}`)
     await coord.create('/lock', undefined, { mode: 'ephemeral' })
     await coord.exportSnapshot(file)
   })
-  after(() => rm(folder, { recursive: true, force: true }))
 
   const worldOf = (names: readonly string[], marks: Set<string>): World => {
     const world = new World({

@@ -1,10 +1,9 @@
 /** The dashboard and the alert rules use metrics that `observe` exports, in valid Prometheus expressions. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { metrics } from '../../adapters/metrics/definitions.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const folder = 'examples/monitoring'
 
@@ -59,13 +58,9 @@ describe('monitoring', () => {
       expr: expr.replaceAll('$__rate_interval', '1m').replaceAll('$member', '.*'),
     }))
     assert.ok(rules.length >= metrics.length - 2)
-    const scratch = mkdtempSync(join(tmpdir(), 'dashboard-'))
-    try {
-      const file = join(scratch, 'rules.json')
-      writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }))
-      promtool(this, 'check', 'rules', file)
-    } finally {
-      rmSync(scratch, { recursive: true })
-    }
+    using scratch = new TempFolder()
+    const file = scratch.at('rules.json')
+    writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }))
+    promtool(this, 'check', 'rules', file)
   })
 })

@@ -1,9 +1,6 @@
 /** What operators do stays known: who, when and why. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
@@ -12,6 +9,7 @@ import { askOf, Operator } from '../../lib/operator/index.ts'
 import { processName } from '../../lib/operator/process-name.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
 import { until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 describe('what operators have done', () => {
   it('stays in one list, with who and why, also after those members have stopped', async () => {
@@ -132,26 +130,22 @@ describe('a client on the host of its member', () => {
 
 describe('a member that processes share', () => {
   it('knows who wrote a value, and that its process may stop', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-share-'))
-    try {
-      await using coord = await joinEnsemble({ share: join(folder, 'coord'), valueEncoding: 'json' })
-      await coord.create('/limit', 5)
-      const ask = askOf(coord)
-      assert.equal((await ask('node', '/limit')).changedBy?.address, `process ${process.pid}`)
-      assert.equal((await ask('mayStop')).mayStop, true)
-      await coord.workers('/pictures').work(() => {})
-      const [{ workers } = { workers: [] }] = (await ask('work')).workers
-      assert.equal(workers[0]?.address, `process ${process.pid}`)
-      await coord.jobs('reports').work(async (_, run) => {
-        await run.report('begun')
-        await once(run.signal, 'abort')
-      })
-      const { id } = await coord.jobs('reports').submit('may')
-      await until('it runs', async () => (await ask('job', 'reports', id, { values: 100 })).report === '"begun"')
-      const [run] = (await ask('jobsNamed', 'reports')).runs
-      assert.equal(run?.address, `process ${process.pid}`)
-    } finally {
-      rmSync(folder, { recursive: true, force: true })
-    }
+    using folder = new TempFolder()
+    await using coord = await joinEnsemble({ share: folder.at('coord'), valueEncoding: 'json' })
+    await coord.create('/limit', 5)
+    const ask = askOf(coord)
+    assert.equal((await ask('node', '/limit')).changedBy?.address, `process ${process.pid}`)
+    assert.equal((await ask('mayStop')).mayStop, true)
+    await coord.workers('/pictures').work(() => {})
+    const [{ workers } = { workers: [] }] = (await ask('work')).workers
+    assert.equal(workers[0]?.address, `process ${process.pid}`)
+    await coord.jobs('reports').work(async (_, run) => {
+      await run.report('begun')
+      await once(run.signal, 'abort')
+    })
+    const { id } = await coord.jobs('reports').submit('may')
+    await until('it runs', async () => (await ask('job', 'reports', id, { values: 100 })).report === '"begun"')
+    const [run] = (await ask('jobsNamed', 'reports')).runs
+    assert.equal(run?.address, `process ${process.pid}`)
   })
 })

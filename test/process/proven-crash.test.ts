@@ -2,15 +2,13 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { joinEnsemble } from '../../lib/index.ts'
 import { livesDirectory, showsLives } from '../../lib/runtime/machine/process-life.ts'
 import { built } from '../bundle.ts'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const library = pathToFileURL(await built('lib/index.ts')).href
 const storage = pathToFileURL(await built('adapters/storage-file/index.ts')).href
@@ -63,14 +61,10 @@ describe('a process that is killed', function () {
   })
 
   it('gets its own names back when it is started again', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-crash-'))
-    try {
-      const create = "await coord.create('/here', undefined, { mode: 'ephemeral' })"
-      await kill(await started({ name: 'one', folder }, create))
-      await using coord = await joinEnsemble({ name: 'one', storage: new FileStorage(folder) })
-      assert.equal(await coord.create('/here', undefined, { mode: 'ephemeral' }), '/here')
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    using folder = new TempFolder()
+    const create = "await coord.create('/here', undefined, { mode: 'ephemeral' })"
+    await kill(await started({ name: 'one', folder: folder.path }, create))
+    await using coord = await joinEnsemble({ name: 'one', storage: new FileStorage(folder.path) })
+    assert.equal(await coord.create('/here', undefined, { mode: 'ephemeral' }), '/here')
   })
 })

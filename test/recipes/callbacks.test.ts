@@ -1,11 +1,9 @@
 /** Errors thrown by the application's functions never break a recipe, and never get lost. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { verifySnapshot } from '../../lib/index.ts'
 import type { LeaderView, ServiceInstance } from '../../lib/recipes/index.ts'
 import { createTestEnsemble, joinEnsemble } from '../places/place.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { uncaughtDuring, warningsDuring } from '../uncaught.ts'
 
 describe('a function of the application that throws', () => {
@@ -126,20 +124,16 @@ describe('the data of a candidate', () => {
 
 describe('the progress of a snapshot', () => {
   it('that is told to a function that throws does not keep the file from being written', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-'))
-    try {
-      await using coord = await joinEnsemble()
-      const file = join(folder, 'snapshot')
-      const onProgress = (): never => {
-        throw new Error('of the application')
-      }
-      await uncaughtDuring(2, async () => {
-        const { digest } = await coord.exportSnapshot(file, { onProgress })
-        assert.equal((await verifySnapshot(file, { onProgress })).digest, digest)
-      })
-    } finally {
-      rmSync(folder, { recursive: true })
+    using folder = new TempFolder()
+    await using coord = await joinEnsemble()
+    const file = folder.at('snapshot')
+    const onProgress = (): never => {
+      throw new Error('of the application')
     }
+    await uncaughtDuring(2, async () => {
+      const { digest } = await coord.exportSnapshot(file, { onProgress })
+      assert.equal((await verifySnapshot(file, { onProgress })).digest, digest)
+    })
   })
 })
 

@@ -5,13 +5,11 @@
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { ValueCodec } from '../../lib/api/values.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import type { Firing } from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const request = new AsyncLocalStorage<string>()
 
@@ -131,7 +129,7 @@ describe('a function of the application runs in the async context of its registr
   })
 
   it('also those of joinEnsemble, and a codec in that of the call', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-'))
+    using folder = new TempFolder()
     const calls = new Calls()
     const decoding = new Calls()
     const codec: ValueCodec<string> = {
@@ -161,9 +159,8 @@ describe('a function of the application runs in the async context of its registr
     const reading = request.run('reader', () => alone.getData('/text', { consistency: 'linearizable' }))
     await Promise.all([writing, reading])
     await request.run('registration', () =>
-      alone.exportSnapshot(join(folder, 'file'), { onProgress: calls.of('onProgress') }),
+      alone.exportSnapshot(folder.at('file'), { onProgress: calls.of('onProgress') }),
     )
-    rmSync(folder, { recursive: true })
     calls.assertOnly('registration')
     decoding.assertOnly('reader')
   })

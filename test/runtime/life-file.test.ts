@@ -1,19 +1,7 @@
 /** The life of a process where one table has all processes of the machine, as on macOS and Windows. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import {
-  copyFileSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs'
 import {
   beginFileLife,
   type LifeFile,
@@ -23,19 +11,15 @@ import {
 } from '../../lib/runtime/machine/life-file.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
 import { until } from '../sockets/fixture.ts'
+import { folderFor } from '../temp-folder.ts'
 
 describe('the life of a process as a file', () => {
   const clock = new SystemClock()
-  let directory: string
-
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'lives-'))
-  })
-  afterEach(() => rmSync(directory, { recursive: true }))
+  const directory = folderFor('each')
 
   /** The life of this process, with changes. */
   function lifeWith(changes: object = {}): LifeFile {
-    const file = lifeFileOf(beginFileLife(directory) ?? '', directory)
+    const file = lifeFileOf(beginFileLife(directory.path) ?? '', directory.path)
     assert.ok(file !== undefined)
     const content = JSON.parse(readFileSync(file.path, 'utf8')) as object
     writeFileSync(file.path, JSON.stringify({ ...content, ...changes }))
@@ -81,10 +65,10 @@ describe('the life of a process as a file', () => {
   it('leaves a file that later processes remove after a day, unless the process still runs', () => {
     const [living, dead] = [lifeWith(), lifeWith({ pid: 2 ** 30 })]
     lifeWith()
-    assert.equal(readdirSync(directory).length, 3)
+    assert.equal(readdirSync(directory.path).length, 3)
     for (const { path } of [living, dead]) utimesSync(path, 0, 0)
     lifeWith()
-    assert.equal(readdirSync(directory).length, 3)
+    assert.equal(readdirSync(directory.path).length, 3)
     assert.deepEqual(
       [living, dead].map(({ path }) => existsSync(path)),
       [true, false],

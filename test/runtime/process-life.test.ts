@@ -1,10 +1,9 @@
 /** Proofs of a process's death, and everything that is none. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { existsSync, linkSync, mkdtempSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import { dial } from '../../lib/base/local-socket.ts'
 import { probe } from '../../lib/runtime/machine/life-probe.ts'
 import { LifeSweep } from '../../lib/runtime/machine/life-sweep.ts'
@@ -18,6 +17,7 @@ import {
 } from '../../lib/runtime/machine/process-life.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
 import { until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { LivingProcesses } from './living-process.ts'
 
 const live = `console.log(lives.lifeOfProcess()); process.stdin.on('data', (text) => eval(String(text)))`
@@ -255,15 +255,15 @@ describe('the life of a process', function () {
   it('leaves files that others remove after they have found them dead twice, those of the living excepted', async () => {
     const [living, old] = await Promise.all([1, 2].map(() => processes.start(live)))
     assert.ok(living !== undefined && old !== undefined)
-    const directory = mkdtempSync(join(tmpdir(), 'lives-'))
+    using directory = new TempFolder()
     const filesOf = ({ line }: typeof living): string[] =>
       socketsFrom(line).map(({ path }) => {
-        const file = join(directory, basename(path))
+        const file = directory.at(basename(path))
         symlinkSync(path, file)
         return file
       })
     const [ofLiving, ofOld] = [filesOf(living), filesOf(old)]
-    const sweep = new LifeSweep(directory)
+    const sweep = new LifeSweep(directory.path)
     assert.equal(await sweep.sweep(), 0)
     old.child.kill('SIGKILL')
     await once(old.child, 'exit')
@@ -275,16 +275,14 @@ describe('the life of a process', function () {
       [true, true, false, false],
     )
     removeAll(socketsFrom(old.line))
-    rmSync(directory, { recursive: true })
   })
 
   it('leaves files of which each sweep looks at a part, until all are gone', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'lives-'))
-    for (let number = 0; number < 1500; number += 1) writeFileSync(join(directory, `embedded-coord-${number}-a`), '')
-    const sweep = new LifeSweep(directory)
+    using directory = new TempFolder()
+    for (let number = 0; number < 1500; number += 1) writeFileSync(directory.at(`embedded-coord-${number}-a`), '')
+    const sweep = new LifeSweep(directory.path)
     const removed = []
     for (let time = 0; time < 4; time += 1) removed.push(await sweep.sweep())
     assert.deepEqual(removed, [0, 1000, 0, 500])
-    rmSync(directory, { recursive: true })
   })
 })

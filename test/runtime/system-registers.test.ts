@@ -1,25 +1,23 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { zxidFrom } from '../../lib/core/zab/zxid.ts'
 import type { Register } from '../../lib/runtime/machine/registers.ts'
 import { SystemRegisters } from '../../lib/runtime/machine/system-registers.ts'
+import { folderFor } from '../temp-folder.ts'
 
 const holder = { session: '7', timeoutMs: 4000, owner: 'a', proof: 'b' }
 const register: Register = { places: ['port 7400'], cluster: 'c', zxid: zxidFrom(5n), holders: [holder] }
 
 describe('registers in files', () => {
-  let folder: string
+  const folder = folderFor('each')
   let directories: string[]
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'registers-'))
-    directories = ['first', 'second'].map((name) => join(folder, name))
+    directories = ['first', 'second'].map((name) => folder.at(name))
     for (const directory of directories) mkdirSync(directory)
   })
-  afterEach(() => rmSync(folder, { recursive: true }))
 
   it('tell the next process who holds something, since when, and by which entry', () => {
     const first = new SystemRegisters(directories)

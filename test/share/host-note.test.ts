@@ -1,22 +1,18 @@
 /** Notes of hosts on macOS and Windows, or where `npm run test:platforms` imitates them. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { localAddress } from '../../lib/base/local-socket.ts'
 import { hasEnded, readNote, writeNote } from '../../lib/share/host-note.ts'
+import { folderFor } from '../temp-folder.ts'
 
 describe('the note of a host', () => {
-  let directory = ''
+  const directory = folderFor('all')
 
   before(function () {
     if (process.platform === 'linux') this.skip()
-    directory = mkdtempSync(join(tmpdir(), 'notes-'))
   })
-  after(() => directory !== '' && rmSync(directory, { recursive: true }))
 
   it('proves its end when the system says so, and by no other error', async () => {
-    const path = join(directory, 'note')
+    const path = directory.at('note')
     const release = writeNote(path, 'address')
     assert.equal(await readNote(path), 'address')
     assert.throws(() => writeNote(path, 'other'), { code: 'EEXIST' })
@@ -25,7 +21,7 @@ describe('the note of a host', () => {
     if (process.platform === 'darwin') assert.equal(hasEnded(path, 'ECONNREFUSED'), false)
     release()
     assert.equal(hasEnded(path, process.platform === 'darwin' ? 'ECONNREFUSED' : 'ENOENT'), true)
-    assert.equal(hasEnded(join(directory, 'none'), 'ENOENT'), false)
+    assert.equal(hasEnded(directory.at('none'), 'ENOENT'), false)
   })
 
   it('has an address that the system takes', () => {

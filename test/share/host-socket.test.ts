@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { SharedDirectory } from '../../lib/share/directory.ts'
 import { HostSocket } from '../../lib/share/host-socket.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 describe('the socket of a host', () => {
   before(function () {
@@ -15,8 +13,8 @@ describe('the socket of a host', () => {
   })
 
   it('keeps no more than a thousand silent connections, and all that have said something', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-host-'))
-    await using directory = await SharedDirectory.open(join(folder, 'coord'))
+    using folder = new TempFolder()
+    await using directory = await SharedDirectory.open(folder.at('coord'))
     const socket = new HostSocket(directory)
     try {
       assert.equal(await socket.take(1), true)
@@ -40,13 +38,12 @@ describe('the socket of a host', () => {
       for (const one of [talking, ...silent]) one.destroy()
     } finally {
       await socket[Symbol.asyncDispose]()
-      rmSync(folder, { recursive: true })
     }
   })
 
   it('counts as dead only when its process has ended, not when more connect than can wait', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-host-'))
-    await using directory = await SharedDirectory.open(join(folder, 'coord'))
+    using folder = new TempFolder()
+    await using directory = await SharedDirectory.open(folder.at('coord'))
     const path = directory.at('host-1')
     // A process that stands still accepts none.
     const listen = `require('node:net').createServer().listen({ path: 'host-1', backlog: 1 }, () => console.log('listens'))`
@@ -62,6 +59,5 @@ describe('the socket of a host', () => {
     assert.ok(codes.includes('EAGAIN'), codes.join())
     for (const one of waiting) one.destroy()
     host.kill('SIGKILL')
-    rmSync(folder, { recursive: true })
   })
 })

@@ -1,10 +1,9 @@
 /** The disk of one of three members is full while the others write, and then has room again. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { Founder } from './founder.ts'
 
 /** Writes to the file until there is no room for another byte. */
@@ -24,11 +23,11 @@ describe('an ensemble in which one disk is full', () => {
   it('goes on without that member, which says so, and is back by itself when there is room', async function () {
     // A disk of its own needs a privileged user, as in CI.
     if (spawnSync('unshare', ['--mount', 'true']).status !== 0) this.skip()
-    const folder = mkdtempSync(join(tmpdir(), 'full-disk-'))
-    const own = join(folder, 'orders-1')
+    using folder = new TempFolder()
+    const own = folder.at('orders-1')
     mkdirSync(own)
     const ports = await freePorts(3)
-    const founders = ports.map((_, index) => new Founder(folder, ports, index, index === 1 ? '24m' : undefined))
+    const founders = ports.map((_, index) => new Founder(folder.path, ports, index, index === 1 ? '24m' : undefined))
     const [first, full] = founders as [Founder, Founder]
     const ballast = `/proc/${full.child.pid}/root${own}/.ballast`
     try {
@@ -47,7 +46,6 @@ describe('an ensemble in which one disk is full', () => {
       assert.ok(full.warnings.every((text) => !text.includes('gets a new id')))
     } finally {
       for (const founder of founders) await founder.kill()
-      rmSync(folder, { recursive: true, force: true })
     }
   }).timeout(300_000)
 })

@@ -1,8 +1,5 @@
 /** An ensemble with jobs is upgraded member by member, while earlier and present processes submit jobs and work on them. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serveClients } from '../../adapters/clients/index.ts'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
@@ -11,12 +8,13 @@ import type { Job } from '../../lib/recipes/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { type Release, released, releasedWithClients } from '../released/build.ts'
 import { founders, until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const current: Release = { FileStorage, joinEnsemble }
 
 it('stored jobs go on through an upgrade: none is lost, and none runs twice at a time', async () => {
   const earlier = await released('d6cd491b')
-  const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-jobs-'))
+  using folder = new TempFolder()
   const options = founders(await freePorts(3))
   const running = new Set<number>()
   const done = new Map<number, string>()
@@ -29,7 +27,7 @@ it('stored jobs go on through an upgrade: none is lost, and none runs twice at a
     return by
   }
   const start = async (index: number, release: Release): Promise<Coord<unknown>> => {
-    const storage = new release.FileStorage(join(folder, String(index)))
+    const storage = new release.FileStorage(folder.at(String(index)))
     const coord = await release.joinEnsemble({ ...options[index], storage, valueEncoding: 'json' })
     const by = release === current ? 'current' : 'earlier'
     await coord.jobs<number>('mails').work((value) => work(value, by), { capacity: 3 })
@@ -62,7 +60,6 @@ it('stored jobs go on through an upgrade: none is lost, and none runs twice at a
   for (let count = 0; count < 20; count += 1) await submit(last)
   for (const job of submitted.slice(before)) assert.equal(await job.result(), 'current')
   await Promise.all(coords.map((coord) => coord.close()))
-  rmSync(folder, { recursive: true })
 }).timeout(120_000)
 
 it('a client of an earlier release works on the same jobs, and ends: none waits, and none runs twice at a time', async () => {

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
@@ -14,6 +13,7 @@ import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { connect } from 'embedded-coord/client'
 import { built } from '../bundle.ts'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const blockedMs = 5_000
 
@@ -89,13 +89,13 @@ describe('a member in a thread', function () {
   })
 
   it('has the same API: state, events, sessions, snapshots, diagnostics and a store in files', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-thread-'))
+    using folder = new TempFolder()
     const elections: unknown[] = []
     const onElection = (message: unknown): void => void elections.push(message)
     subscribe('embedded-coord:election', onElection)
     try {
       const options = { thread: true, name: 'one', valueEncoding: 'json' } as const
-      const first = await joinEnsemble({ ...options, storage: new FileStorage(join(folder, 'store')) })
+      const first = await joinEnsemble({ ...options, storage: new FileStorage(folder.at('store')) })
       assert.deepEqual([first.member.name, first.member.role, first.member.members.length], ['one', 'leader', 1])
       assert.equal(first.explain().reason, 'a quorum serves this member')
       await first.create('/a', { big: 'x'.repeat(100_000) })
@@ -103,44 +103,39 @@ describe('a member in a thread', function () {
       assert.ok(first.member.lastZxid >= stat.czxid)
       await using session = await first.openSession()
       assert.notEqual(session.id, first.session.id)
-      await first.exportSnapshot(join(folder, 'snapshot'))
-      assert.ok(existsSync(join(folder, 'snapshot')))
+      await first.exportSnapshot(folder.at('snapshot'))
+      assert.ok(existsSync(folder.at('snapshot')))
       await first.close()
-      const again = await joinEnsemble({ ...options, storage: new FileStorage(join(folder, 'store')) })
+      const again = await joinEnsemble({ ...options, storage: new FileStorage(folder.at('store')) })
       assert.equal(JSON.stringify((await again.getData('/a')).data).length, 100_010)
       await again.close()
       assert.ok(elections.length >= 2)
     } finally {
       unsubscribe('embedded-coord:election', onElection)
-      rmSync(folder, { recursive: true })
     }
   })
 
   it('serves other clients from its thread', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-thread-'))
-    const module = join(folder, 'coord-options.mjs')
+    using folder = new TempFolder()
+    const module = folder.at('coord-options.mjs')
     const [port = 0] = await freePorts(1)
     writeFileSync(
       module,
       `import { serveClients } from '${pathToFileURL(join(import.meta.dirname, '../../adapters/clients/index.ts')).href}'
       export default { serve: (coord) => serveClients(coord, { port: ${port} }) }`,
     )
-    try {
-      await using coord = await joinEnsemble({ thread: pathToFileURL(module) })
-      await using client = await connect([`ws://127.0.0.1:${port}/coord`])
-      await client.create('/a')
-      assert.deepEqual((await coord.getChildren('/')).children, ['a', 'zookeeper'])
-      await assert.rejects(serveClients(coord, { port: 0 }), { code: 'COORD_UNIMPLEMENTED', message: /option serve/ })
-      // The port is taken now: joining says so.
-      await assert.rejects(joinEnsemble({ thread: pathToFileURL(module) }), { code: 'COORD_ADDRESS_IN_USE' })
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    await using coord = await joinEnsemble({ thread: pathToFileURL(module) })
+    await using client = await connect([`ws://127.0.0.1:${port}/coord`])
+    await client.create('/a')
+    assert.deepEqual((await coord.getChildren('/')).children, ['a', 'zookeeper'])
+    await assert.rejects(serveClients(coord, { port: 0 }), { code: 'COORD_UNIMPLEMENTED', message: /option serve/ })
+    // The port is taken now: joining says so.
+    await assert.rejects(joinEnsemble({ thread: pathToFileURL(module) }), { code: 'COORD_ADDRESS_IN_USE' })
   })
 
   it('takes options from a module, and ends all sessions at once when its thread ends', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-thread-'))
-    const module = join(folder, 'coord-options.mjs')
+    using folder = new TempFolder()
+    const module = folder.at('coord-options.mjs')
     writeFileSync(
       module,
       `export default { authSchemes: [{ scheme: 'plain', authenticate: (text) => {
@@ -163,7 +158,6 @@ describe('a member in a thread', function () {
       await assert.rejects(coord.create('/a'), { code: 'COORD_CLOSED' })
     } finally {
       await coord.close()
-      rmSync(folder, { recursive: true })
     }
   })
 })

@@ -1,21 +1,20 @@
 /** The folder of a running member is moved away, and put back: by an operator, with real processes. */
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { existsSync, renameSync, rmSync } from 'node:fs'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 import { Founder } from './founder.ts'
 
 describe('a member whose folder is moved away while it runs', () => {
   it('says so, goes on in a new one, and starts from the old one when that is put back', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'moved-folder-'))
+    using folder = new TempFolder()
     const ports = await freePorts(3)
-    const founders = ports.map((_, index) => new Founder(folder, ports, index))
+    const founders = ports.map((_, index) => new Founder(folder.path, ports, index))
     const [first, moved] = founders as [Founder, Founder]
     try {
       await Promise.all(founders.map((founder) => founder.told('joined')))
       await first.ask('before')
-      const [own, away] = [join(folder, 'orders-1'), join(folder, 'away')]
+      const [own, away] = [folder.at('orders-1'), folder.at('away')]
       renameSync(own, away)
       // A journal file is full after a while, and the next one cannot be made.
       const large = 'x'.repeat(200_000)
@@ -29,13 +28,12 @@ describe('a member whose folder is moved away while it runs', () => {
       await moved.kill()
       rmSync(own, { recursive: true })
       renameSync(away, own)
-      const back = new Founder(folder, ports, 1)
+      const back = new Founder(folder.path, ports, 1)
       founders[1] = back
       await back.told('joined')
       assert.equal(await back.ask(''), 'meanwhile')
     } finally {
       for (const founder of founders) await founder.kill()
-      rmSync(folder, { recursive: true, force: true })
     }
   }).timeout(120_000)
 })

@@ -5,11 +5,9 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { built } from '../bundle.ts'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 import type { AppTask } from './returning-app.ts'
 
 const script = await built('test/slow/returning-app.ts')
@@ -38,8 +36,8 @@ describe(`${count} clients of a member that restarts`, () => {
   for (const [name, loginMs] of Object.entries({ 'are let in at once': 0, 'are checked for 150 ms each': 150 }))
     it(`are all served again, with their sessions, if they ${name}`, async () => {
       const [port] = (await freePorts(1)) as [number]
-      const dir = mkdtempSync(join(tmpdir(), 'embedded-coord-returning-'))
-      const serving = { role: 'member', dir, port, loginMs } as const
+      using dir = new TempFolder()
+      const serving = { role: 'member', dir: dir.path, port, loginMs } as const
       let member = await start(serving)
       const processes: ChildProcess[] = []
       try {
@@ -66,7 +64,6 @@ describe(`${count} clients of a member that restarts`, () => {
         assert.ok(logins >= count && logins < 1.5 * count, `${logins} logins`)
       } finally {
         for (const one of [member, ...processes]) await end(one)
-        rmSync(dir, { recursive: true, force: true })
       }
     }).timeout(3_600_000)
 })

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
@@ -16,6 +15,7 @@ import { freePorts } from '../free-ports.ts'
 import { kill, started } from '../process/sharer.ts'
 import type { Line } from '../process/sharing.ts'
 import { installed } from '../released/build.ts'
+import { folderFor, TempFolder } from '../temp-folder.ts'
 
 const workers = 8
 const kills = Number(process.env['KILLS'] ?? 20)
@@ -99,8 +99,8 @@ describe('eight workers that share a member', function () {
     earlier = '',
   ): Promise<void> {
     using bundle = await Bundle.of(['test/process/sharing.ts'])
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-shared-'))
-    const [directory, file] = [join(folder, 'coord'), join(folder, 'lines')]
+    using folder = new TempFolder()
+    const [directory, file] = [folder.at('coord'), folder.at('lines')]
     const lines = new Lines(file)
     const primary = spawn(
       process.execPath,
@@ -150,21 +150,17 @@ describe('eight workers that share a member', function () {
     console.log(
       `      ${acknowledged.length} writes, ${terms} terms; the longest gap between two answers was ${Math.round(longestGap(all))} ms`,
     )
-    rmSync(folder, { recursive: true })
   }
 })
 
 describe('a shared member whose host disappears', function () {
   this.timeout(120_000)
-  let folder = ''
+  const folder = folderFor('each')
   let share = ''
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'embedded-coord-share-'))
-    share = join(folder, 'coord')
+    share = folder.at('coord')
   })
-
-  afterEach(() => rmSync(folder, { recursive: true }))
 
   /** The copy predates the lock: its session is not there, or has no lock. */
   const losses: readonly (readonly [how: string, lose: (copy: string) => void])[] = [
@@ -185,7 +181,7 @@ describe('a shared member whose host disappears', function () {
     const timeoutMs = 4000
     const host = await started(share)
     await using holder = await joinEnsemble({ share, sessionTimeoutMs: timeoutMs })
-    const copy = join(folder, 'copy')
+    const copy = folder.at('copy')
     mkdirSync(copy, { mode: 0o700 })
     for (const name of ['ensemble', 'store']) await copyInUse(join(share, name), join(copy, name))
     const lock = await holder.lock('/lock')
@@ -209,7 +205,7 @@ describe('a shared member whose host disappears', function () {
   }
 
   it('goes on only when no lock is held any more, if the directory is moved away and put back', async () => {
-    const [away, timeoutMs] = [join(folder, 'away'), 4000]
+    const [away, timeoutMs] = [folder.at('away'), 4000]
     await using coord = await joinEnsemble({ share, sessionTimeoutMs: 500 })
     await coord.create('/before')
     renameSync(share, away)
@@ -247,13 +243,13 @@ describe('a shared member whose host disappears', function () {
   })
 
   it('says that the disk is read-only or full, and goes on without a loss when there is room', async function () {
-    const mount = `mount -t tmpfs -o size=12m,mode=700 tmpfs ${folder}`
+    const mount = `mount -t tmpfs -o size=12m,mode=700 tmpfs ${folder.path}`
     const namespace = (command: string): string[] => ['--mount', 'sh', '-c', `${mount} && ${command}`]
     // Mounting needs a privileged user.
     if (spawnSync('unshare', namespace('true')).status !== 0) this.skip()
     const { status, stdout } = spawnSync(
       'unshare',
-      namespace(`exec ${process.execPath} --import tsx test/process/full-disk.ts ${folder}`),
+      namespace(`exec ${process.execPath} --import tsx test/process/full-disk.ts ${folder.path}`),
       { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
     )
     assert.deepEqual([status, stdout], [0, 'nothing is lost\n'])

@@ -1,12 +1,10 @@
 /** Processes of two releases share a member during a deploy: its store stays readable for the earlier one as long as that is there. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Coord, JoinOptions } from '../../lib/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
 import { type Release, released } from '../released/build.ts'
 import { until } from '../sockets/fixture.ts'
+import { folderFor } from '../temp-folder.ts'
 
 /** The level of the state machine in force, as a session of this process has heard. */
 async function levelOf(coord: Coord<unknown>): Promise<number> {
@@ -16,17 +14,15 @@ async function levelOf(coord: Coord<unknown>): Promise<number> {
 
 describe('a shared member during a deploy', () => {
   let earlier: Release
-  let folder: string
+  const folder = folderFor('each')
   let options: JoinOptions
   before(async function () {
     if (process.platform !== 'linux') this.skip()
     earlier = await released('d6cd491b')
   })
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'embedded-coord-shared-'))
-    options = { share: join(folder, 'coord'), valueEncoding: 'json' }
+    options = { share: folder.at('coord'), valueEncoding: 'json' }
   })
-  afterEach(() => rmSync(folder, { recursive: true }))
 
   it('takes the new level when the last process of the earlier release has ended, and then refuses it', async () => {
     const first = await earlier.joinEnsemble(options)

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const limitMs = 240_000
 
@@ -16,9 +15,9 @@ describe('examples/shop', function () {
   })
 
   it('loses no mail and takes orders again, whichever process is killed', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-shop-'))
+    using folder = new TempFolder()
     const [port] = (await freePorts(1)) as [number]
-    const env = { ...process.env, SHOP_DIR: folder, SHOP_REPORT: '* * * * * *', PORT: `${port}` }
+    const env = { ...process.env, SHOP_DIR: folder.path, SHOP_REPORT: '* * * * * *', PORT: `${port}` }
     const first = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts'], { env, detached: true })
     let output = ''
     for (const stream of [first.stdout, first.stderr]) stream.on('data', (part) => (output += part))
@@ -56,7 +55,7 @@ describe('examples/shop', function () {
       ordered.push((await ask('/orders?customer=ann&product=tea', 'POST')) as number)
     }
     const linesOf = (file: string): string[] =>
-      existsSync(join(folder, file)) ? readFileSync(join(folder, file), 'utf8').trim().split('\n') : []
+      existsSync(folder.at(file)) ? readFileSync(folder.at(file), 'utf8').trim().split('\n') : []
     const isSent = (number: number): boolean => linesOf('mails.txt').some((line) => line.includes(`order ${number}:`))
 
     const started = new Set<number>()
@@ -82,12 +81,11 @@ describe('examples/shop', function () {
       await ask('/stop', 'POST')
       await until('the end of all processes', () => ![...started].some(isAlive))
     } catch (error) {
-      const state = ['status', 'processes', 'jobs'].map((command) => operate(join(folder, 'coord'), command))
+      const state = ['status', 'processes', 'jobs'].map((command) => operate(folder.at('coord'), command))
       throw new Error([String(error), ...state, output].join('\n'), { cause: error })
     } finally {
       // All processes of the shop are in this group, also those that it has just started.
       if (isAlive(-(first.pid as number))) process.kill(-(first.pid as number), 'SIGKILL')
-      rmSync(folder, { recursive: true, force: true })
     }
   })
 })

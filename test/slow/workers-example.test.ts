@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 describe('examples/workers', function () {
   this.timeout(120_000)
@@ -15,9 +13,9 @@ describe('examples/workers', function () {
   })
 
   it('counts the visits of all workers, one of which writes the report', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-workers-'))
+    using folder = new TempFolder()
     const [PORT] = await freePorts(1)
-    const env = { ...process.env, COORD_DIR: join(folder, 'coord'), PORT: `${PORT}` }
+    const env = { ...process.env, COORD_DIR: folder.at('coord'), PORT: `${PORT}` }
     const server = spawn(process.execPath, ['--import', 'tsx', 'examples/workers/server.ts'], { env })
     let output = ''
     for (const stream of [server.stdout, server.stderr]) stream.on('data', (part) => (output += part))
@@ -37,7 +35,6 @@ describe('examples/workers', function () {
     } finally {
       server.kill()
       await once(server, 'close')
-      rmSync(folder, { recursive: true })
     }
   })
 })

@@ -1,30 +1,28 @@
 /** The directory of a running member is deleted, or replaced. */
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { cp, rm } from 'node:fs/promises'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 describe('a member alone whose directory is deleted or replaced', () => {
   it('ends, and its locks with it, instead of founding an empty ensemble', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'deleted-'))
-    const coord = await joinEnsemble({ storage: new FileStorage(directory, { segmentBytes: 65_536 }) })
+    using directory = new TempFolder()
+    const coord = await joinEnsemble({ storage: new FileStorage(directory.path, { segmentBytes: 65_536 }) })
     const reasons: string[] = []
     coord.on('state', (state, _previous, reason) => reasons.push(`${state}: ${reason}`))
     const lock = await coord.lock('/lock')
-    await rm(directory, { recursive: true, maxRetries: 10 })
+    await rm(directory.path, { recursive: true, maxRetries: 10 })
     // The open files work until the next one is needed.
     while (coord.state !== 'closed')
       await coord.create('/x-', new Uint8Array(20_000), { mode: 'persistent-sequential' }).catch(() => {})
     assert.equal(lock.held, false)
     assert.ok(reasons.includes('lost: the store was deleted while this member used it'), reasons.join('\n'))
-    await rm(directory, { recursive: true, force: true })
   })
 
   it('ends where a backup takes the place of its store, instead of going on without what came since', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'replaced-'))
-    const [directory, backup] = [join(folder, 'store'), join(folder, 'backup')]
+    using folder = new TempFolder()
+    const [directory, backup] = [folder.at('store'), folder.at('backup')]
     await using yesterday = await joinEnsemble({ storage: new FileStorage(directory) })
     await yesterday.create('/yesterday')
     await yesterday.close()
@@ -41,7 +39,6 @@ describe('a member alone whose directory is deleted or replaced', () => {
         () => false,
       )
     await coord.close()
-    await rm(folder, { recursive: true, force: true })
     assert.equal(goesOn, false)
   })
 })

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { type Coord, joinEnsemble, type Progress } from '../../lib/index.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 async function fill(coord: Coord, nodes: number): Promise<void> {
   await Promise.all(Array.from({ length: nodes }, (_, index) => coord.create(`/node-${index}`, new Uint8Array(100))))
@@ -37,21 +35,17 @@ describe('progress', () => {
   })
 
   it('is told of the reading back of a store', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'embedded-coord-progress-'))
-    try {
-      const before = await joinEnsemble({ storage: new ClassicLevel(dir), name: 'durable' })
-      await fill(before, 500)
-      await before.close()
-      const told: Progress[] = []
-      await using coord = await joinEnsemble({
-        storage: new ClassicLevel(dir),
-        name: 'durable',
-        onProgress: (progress) => told.push(progress),
-      })
-      assertWhole(told, 'recovery')
-      assert.equal((await coord.getChildren('/')).children.length, 501)
-    } finally {
-      rmSync(dir, { recursive: true, force: true })
-    }
+    using dir = new TempFolder()
+    const before = await joinEnsemble({ storage: new ClassicLevel(dir.path), name: 'durable' })
+    await fill(before, 500)
+    await before.close()
+    const told: Progress[] = []
+    await using coord = await joinEnsemble({
+      storage: new ClassicLevel(dir.path),
+      name: 'durable',
+      onProgress: (progress) => told.push(progress),
+    })
+    assertWhole(told, 'recovery')
+    assert.equal((await coord.getChildren('/')).children.length, 501)
   })
 })

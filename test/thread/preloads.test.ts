@@ -1,13 +1,12 @@
 /** A monitoring agent that `NODE_OPTIONS` loads into every process runs once, also if the member has a thread of its own. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { withoutPreloads } from '../../lib/runtime/machine/preloads.ts'
 import { Bundle } from '../bundle.ts'
 import { freePorts } from '../free-ports.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const source = 'test/process/threaded-app.ts'
 
@@ -28,22 +27,18 @@ describe('preloaded modules', () => {
   })
 
   it('do not run a second time in the thread of a member, which may have options in a module', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-agent-'))
-    try {
-      const [port] = await freePorts(1)
-      const agent = join(folder, 'agent.cjs')
-      writeFileSync(agent, `require('node:http').createServer().listen(${port}, '127.0.0.1').unref()`)
-      const module = join(folder, 'coord-options.mjs')
-      writeFileSync(module, 'export default { crashDelayMs: 0 }')
-      using bundle = await Bundle.of([source])
-      const { stdout, stderr } = spawnSync(process.execPath, [bundle.programOf(source), pathToFileURL(module).href], {
-        encoding: 'utf8',
-        env: { ...process.env, NODE_OPTIONS: `--require ${agent}` },
-        timeout: 50_000,
-      })
-      assert.equal(stdout, 'connected \nconnected \n', stderr)
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    using folder = new TempFolder()
+    const [port] = await freePorts(1)
+    const agent = folder.at('agent.cjs')
+    writeFileSync(agent, `require('node:http').createServer().listen(${port}, '127.0.0.1').unref()`)
+    const module = folder.at('coord-options.mjs')
+    writeFileSync(module, 'export default { crashDelayMs: 0 }')
+    using bundle = await Bundle.of([source])
+    const { stdout, stderr } = spawnSync(process.execPath, [bundle.programOf(source), pathToFileURL(module).href], {
+      encoding: 'utf8',
+      env: { ...process.env, NODE_OPTIONS: `--require ${agent}` },
+      timeout: 50_000,
+    })
+    assert.equal(stdout, 'connected \nconnected \n', stderr)
   }).timeout(60_000)
 })

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { credentialIn } from '../../../adapters/cli/credentials.ts'
+import { TempFolder } from '../../temp-folder.ts'
 
 describe('a file with a secret', () => {
   it('may be saved by any editor or shell', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'secret-'))
-    const file = join(folder, 'secret')
+    using folder = new TempFolder()
+    const file = folder.at('secret')
     for (const bytes of [
       Buffer.from('s3cret\n'),
       Buffer.from('\ufeffs3cret\r\n'),
@@ -17,6 +16,5 @@ describe('a file with a secret', () => {
       writeFileSync(file, bytes)
       assert.equal(credentialIn({ COORD_SECRET_FILE: file }, 'COORD_SECRET'), 's3cret')
     }
-    rmSync(folder, { recursive: true })
   })
 })

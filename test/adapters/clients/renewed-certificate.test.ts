@@ -2,20 +2,19 @@
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
+import { TempFolder } from '../../temp-folder.ts'
 import { memberTls, renewedTls } from '../certificates.ts'
 
 const program = fileURLToPath(new URL('./tls-client.ts', import.meta.url))
 
 describe('a client whose server has another certificate than before', () => {
   it('keeps its session and its lock', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'client-certificates-'))
-    const trusted = join(folder, 'ca.pem')
+    using folder = new TempFolder()
+    const trusted = folder.at('ca.pem')
     writeFileSync(trusted, renewedTls.ca as string)
     await using coord = await joinEnsemble()
     const serve = (port: number, { key, cert }: typeof memberTls): ReturnType<typeof serveClients> =>
@@ -36,7 +35,6 @@ describe('a client whose server has another certificate than before', () => {
       assert.deepEqual(states, ['suspended', 'connected'])
     } finally {
       child.kill('SIGKILL')
-      rmSync(folder, { recursive: true })
     }
   }).timeout(60_000)
 })

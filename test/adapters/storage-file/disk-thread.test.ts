@@ -3,12 +3,11 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { pbkdf2 } from 'node:crypto'
 import { closeSync, open, openSync } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFile } from 'node:fs/promises'
 import { Worker } from 'node:worker_threads'
 import { DiskThread } from '../../../adapters/storage-file/disk-thread.ts'
 import { NodeFiles } from '../../../adapters/storage-file/files.ts'
+import { folderFor } from '../../temp-folder.ts'
 
 /** Keeps the pool busy until the returned `stop` is called, and counts the hashes. */
 function hashAllTheTime(): { readonly count: () => number; readonly stop: () => Promise<unknown> } {
@@ -38,14 +37,10 @@ function blockPool(pipe: string): () => void {
 }
 
 describe('a durable file', () => {
-  let directory = ''
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'disk-thread-'))
-  })
-  after(() => rm(directory, { recursive: true, force: true }))
+  const directory = folderFor('all')
 
   it('does not wait for hashes, and has every write at its place', async () => {
-    const files = new NodeFiles(directory)
+    const files = new NodeFiles(directory.path)
     await (await files.open('log', 'new')).close()
     const file = await files.open('log', 'durable')
     const { count, stop } = hashAllTheTime()
@@ -60,17 +55,17 @@ describe('a durable file', () => {
     // In the pool, each would wait for eight others.
     const median = waited.sort((a, b) => a - b)[15] as number
     assert.ok(median < 6, `while one write waits, ${median} hashes end`)
-    const text = (await readFile(join(directory, 'log'))).toString()
+    const text = (await readFile(directory.at('log'))).toString()
     for (let index = 0; index < 30; index += 1)
       assert.equal(text.slice(index * 40, index * 40 + 4 + index), `${index} `.padStart(4) + '.'.repeat(index))
   }).timeout(60_000)
 
   it('makes the first write although the pool answers nothing, and stays open until it does', async function () {
     if (process.platform === 'win32') this.skip()
-    const files = new NodeFiles(directory)
+    const files = new NodeFiles(directory.path)
     await (await files.open('first', 'new')).close()
     const file = await files.open('first', 'durable')
-    const release = blockPool(join(directory, 'pipe'))
+    const release = blockPool(directory.at('pipe'))
     await file.write([Buffer.from('one')], 0)
     await file.write([Buffer.from('two')], 8)
     let isClosed = false
@@ -81,7 +76,7 @@ describe('a durable file', () => {
     assert.equal(isClosed, false, 'the first write is still waiting in the pool')
     release()
     await closing
-    assert.equal((await readFile(join(directory, 'first'))).toString(), 'one\0\0\0\0\0two')
+    assert.equal((await readFile(directory.at('first'))).toString(), 'one\0\0\0\0\0two')
   }).timeout(60_000)
 
   it('keeps its buffers: if one was handed over, V8 would discard all compiled code that reads bytes', async function () {
@@ -92,10 +87,10 @@ describe('a durable file', () => {
       postMessage.call(this, message, ...rest)
       left.push(message.bytes.length)
     }
-    const files = new NodeFiles(directory)
+    const files = new NodeFiles(directory.path)
     await (await files.open('kept', 'new')).close()
     const file = await files.open('kept', 'durable')
-    const release = blockPool(join(directory, 'third pipe'))
+    const release = blockPool(directory.at('third pipe'))
     try {
       await file.write([Buffer.from('one'), Buffer.from('two')], 0)
       assert.deepEqual(left, [6])
@@ -109,7 +104,7 @@ describe('a durable file', () => {
   it('says why a write failed, also from the thread', async function () {
     if (process.platform === 'win32') this.skip()
     const thread = new DiskThread()
-    const release = blockPool(join(directory, 'other pipe'))
+    const release = blockPool(directory.at('other pipe'))
     const closed = 1_000_000
     const write = (inPool: () => Promise<void>): Promise<void> =>
       thread.write({ fd: closed, parts: [Buffer.from('x')], position: 0, syncs: true, inPool })

@@ -17,6 +17,7 @@ import { joinEnsemble } from '../../../lib/index.ts'
 import type { Storage } from '../../../lib/ports/index.ts'
 import { storageSuite } from '../../../lib/suites/index.ts'
 import { copyInUse } from '../../copy-in-use.ts'
+import { TempFolder } from '../../temp-folder.ts'
 import { storageOn } from './crash-runs.ts'
 import { plain, record } from './model.ts'
 import { errorOf, everythingSurvives, nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
@@ -79,13 +80,15 @@ describe('storage-file', () => {
   }
 
   it('is the store of a member, which is back with all it had', async () => {
-    await withDirectory(async (directory) => {
-      for (const count of [1, 2]) {
-        await using coord = await joinEnsemble({ name: 'one', storage: new FileStorage(directory, { segmentBytes }) })
-        await coord.create('/n-', new Uint8Array(3), { mode: 'persistent-sequential' })
-        assert.equal((await coord.getChildren('/')).children.filter((name) => name.startsWith('n-')).length, count)
-      }
-    })
+    using directory = new TempFolder()
+    for (const count of [1, 2]) {
+      await using coord = await joinEnsemble({
+        name: 'one',
+        storage: new FileStorage(directory.path, { segmentBytes }),
+      })
+      await coord.create('/n-', new Uint8Array(3), { mode: 'persistent-sequential' })
+      assert.equal((await coord.getChildren('/')).children.filter((name) => name.startsWith('n-')).length, count)
+    }
   })
 
   it('is durable, and takes a directory and a length that makes sense', () => {
@@ -280,29 +283,27 @@ describe('storage-file', () => {
 
   describe('a directory', () => {
     it('of something else is refused, and left alone', async () => {
-      await withDirectory(async (directory) => {
-        const db = new ClassicLevel(directory)
-        await db.put('a', 'theirs')
-        await db.close()
-        const before = (await readdir(directory)).sort()
-        const storage = new FileStorage(directory)
-        await assert.rejects(storage.open(), {
-          code: 'COORD_STORE_FAILED',
-          message: /cannot be used: the directory holds something else \(.*CURRENT/,
-        })
-        await storage.close()
-        assert.deepEqual((await readdir(directory)).sort(), before)
+      using directory = new TempFolder()
+      const db = new ClassicLevel(directory.path)
+      await db.put('a', 'theirs')
+      await db.close()
+      const before = (await readdir(directory.path)).sort()
+      const storage = new FileStorage(directory.path)
+      await assert.rejects(storage.open(), {
+        code: 'COORD_STORE_FAILED',
+        message: /cannot be used: the directory holds something else \(.*CURRENT/,
       })
+      await storage.close()
+      assert.deepEqual((await readdir(directory.path)).sort(), before)
     })
 
     it('with what every disk has is a new one', async () => {
-      await withDirectory(async (directory) => {
-        await mkdir(join(directory, 'lost+found'))
-        await writeFile(join(directory, '.nfs123'), '')
-        const storage = new FileStorage(directory, { segmentBytes })
-        await storage.open()
-        await storage.close()
-      })
+      using directory = new TempFolder()
+      await mkdir(directory.at('lost+found'))
+      await writeFile(directory.at('.nfs123'), '')
+      const storage = new FileStorage(directory.path, { segmentBytes })
+      await storage.open()
+      await storage.close()
     })
 
     it('that is none, or cannot be made, is COORD_STORE_FAILED', async () => {
@@ -323,146 +324,138 @@ describe('storage-file', () => {
 
   describe('a store that is in use', () => {
     it('LG14: is COORD_STORE_LOCKED, and names the directory; it is free when that is closed', async () => {
-      await withDirectory(async (directory) => {
-        const first = new FileStorage(directory, { segmentBytes })
-        await first.open()
-        const second = new FileStorage(`${directory}/../${directory.split('/').at(-1)}`, { segmentBytes })
-        await assert.rejects(second.open(), {
-          code: 'COORD_STORE_LOCKED',
-          message: `another process uses the store ${directory}`,
-        })
-        await first.close()
-        await second.open()
-        await second.close()
+      using directory = new TempFolder()
+      const first = new FileStorage(directory.path, { segmentBytes })
+      await first.open()
+      const second = new FileStorage(`${directory.path}/../${directory.path.split('/').at(-1)}`, { segmentBytes })
+      await assert.rejects(second.open(), {
+        code: 'COORD_STORE_LOCKED',
+        message: `another process uses the store ${directory.path}`,
       })
+      await first.close()
+      await second.open()
+      await second.close()
     })
 
     for (const platform of process.platform === 'linux' ? (['linux', 'darwin'] as const) : [process.platform]) {
       it(`is known as on ${platform}, also when a path is too long for a socket`, async () => {
-        await withDirectory(async (directory) => {
-          const deep = join(directory, 'd'.repeat(120))
-          await mkdir(deep)
-          for (const place of [directory, deep]) {
-            const held = await lock(place, platform)
-            await assert.rejects(lock(place, platform), { code: 'COORD_STORE_LOCKED' })
-            await held.release()
-            await (await lock(place, platform)).release()
-          }
-          assert.deepEqual(await readdir(directory), ['d'.repeat(120)])
-        })
+        using directory = new TempFolder()
+        const deep = directory.at('d'.repeat(120))
+        await mkdir(deep)
+        for (const place of [directory.path, deep]) {
+          const held = await lock(place, platform)
+          await assert.rejects(lock(place, platform), { code: 'COORD_STORE_LOCKED' })
+          await held.release()
+          await (await lock(place, platform)).release()
+        }
+        assert.deepEqual(await readdir(directory.path), ['d'.repeat(120)])
       })
     }
 
     if (process.platform === 'linux') {
       it('is locked by its path, too: its directory may be deleted and created again', async () => {
-        await withDirectory(async (directory) => {
-          const store = join(directory, 'store')
-          const first = new FileStorage(store, { segmentBytes })
-          await first.open()
-          await rm(store, { recursive: true })
-          await assert.rejects(new FileStorage(store, { segmentBytes }).open(), {
-            code: 'COORD_STORE_LOCKED',
-            message: `another process uses a deleted directory that was at ${store}: end it first`,
-          })
-          await first.close().catch(() => {})
-          await using coord = await joinEnsemble({ storage: new FileStorage(store, { segmentBytes }) })
-          assert.equal(coord.state, 'connected')
+        using directory = new TempFolder()
+        const store = directory.at('store')
+        const first = new FileStorage(store, { segmentBytes })
+        await first.open()
+        await rm(store, { recursive: true })
+        await assert.rejects(new FileStorage(store, { segmentBytes }).open(), {
+          code: 'COORD_STORE_LOCKED',
+          message: `another process uses a deleted directory that was at ${store}: end it first`,
         })
+        await first.close().catch(() => {})
+        await using coord = await joinEnsemble({ storage: new FileStorage(store, { segmentBytes }) })
+        assert.equal(coord.state, 'connected')
       })
 
       it('is refused next to release 0.1.0, on any version of Node', async () => {
-        await withDirectory(async (directory) => {
-          const { dev, ino } = await stat(directory, { bigint: true })
-          const hash = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
-          const name = `\0embedded-coord/${hash}`
-          // Node 20 fills the name with NULs, later versions do not.
-          for (const path of [name, name.padEnd(108, '\0')]) {
-            const other = createServer().listen({ path })
-            await once(other, 'listening')
-            await assert.rejects(lock(directory), { code: 'COORD_STORE_LOCKED' })
-            await new Promise((resolve) => other.close(resolve))
-          }
-          await (await lock(directory)).release()
-        })
+        using directory = new TempFolder()
+        const { dev, ino } = await stat(directory.path, { bigint: true })
+        const hash = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
+        const name = `\0embedded-coord/${hash}`
+        // Node 20 fills the name with NULs, later versions do not.
+        for (const path of [name, name.padEnd(108, '\0')]) {
+          const other = createServer().listen({ path })
+          await once(other, 'listening')
+          await assert.rejects(lock(directory.path), { code: 'COORD_STORE_LOCKED' })
+          await new Promise((resolve) => other.close(resolve))
+        }
+        await (await lock(directory.path)).release()
       })
     }
 
     if (process.platform !== 'win32') {
       it('can be read by its owner only, whatever the umask is', async () => {
-        await withDirectory(async (directory) => {
-          const umask = process.umask(0)
-          try {
-            for (const [name, create] of Object.entries({
-              files: (path: string) => new FileStorage(path, { segmentBytes }),
-              level: (path: string) => new ClassicLevel(path),
-            })) {
-              const store = join(directory, 'parent', name)
-              await using coord = await joinEnsemble({ storage: create(store) })
-              const snapshot = join(directory, 'snapshot')
-              await coord.exportSnapshot(snapshot)
-              assert.equal((await stat(store)).mode & 0o777, 0o700)
-              assert.equal((await stat(snapshot)).mode & 0o777, 0o600)
-              if (name === 'files')
-                for (const file of await readdir(store))
-                  assert.equal((await stat(join(store, file))).mode & 0o777, 0o600, file)
-            }
-          } finally {
-            process.umask(umask)
+        using directory = new TempFolder()
+        const umask = process.umask(0)
+        try {
+          for (const [name, create] of Object.entries({
+            files: (path: string) => new FileStorage(path, { segmentBytes }),
+            level: (path: string) => new ClassicLevel(path),
+          })) {
+            const store = directory.at('parent', name)
+            await using coord = await joinEnsemble({ storage: create(store) })
+            const snapshot = directory.at('snapshot')
+            await coord.exportSnapshot(snapshot)
+            assert.equal((await stat(store)).mode & 0o777, 0o700)
+            assert.equal((await stat(snapshot)).mode & 0o777, 0o600)
+            if (name === 'files')
+              for (const file of await readdir(store))
+                assert.equal((await stat(join(store, file))).mode & 0o777, 0o600, file)
           }
-        })
+        } finally {
+          process.umask(umask)
+        }
       })
     }
 
     it('by a socket file that nobody answers on is free', async function () {
       if (process.platform === 'win32') this.skip()
-      await withDirectory(async (directory) => {
-        const { dev, ino } = await stat(directory, { bigint: true })
-        const name = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
-        await writeFile(`/tmp/embedded-coord-${name}`, '')
-        const held = await lock(directory, 'darwin')
-        await assert.rejects(lock(directory, 'darwin'), { code: 'COORD_STORE_LOCKED' })
-        await held.release()
-      })
+      using directory = new TempFolder()
+      const { dev, ino } = await stat(directory.path, { bigint: true })
+      const name = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
+      await writeFile(`/tmp/embedded-coord-${name}`, '')
+      const held = await lock(directory.path, 'darwin')
+      await assert.rejects(lock(directory.path, 'darwin'), { code: 'COORD_STORE_LOCKED' })
+      await held.release()
     })
 
     it('by a process of release 0.1.0 on macOS is refused', async function () {
       if (process.platform === 'win32') this.skip()
-      await withDirectory(async (directory) => {
-        const server = createServer().listen(join(directory, 'lock'))
-        await assert.rejects(lock(directory, 'darwin'), { code: 'COORD_STORE_LOCKED' })
-        await new Promise((resolve) => server.close(resolve))
-      })
+      using directory = new TempFolder()
+      const server = createServer().listen(directory.at('lock'))
+      await assert.rejects(lock(directory.path, 'darwin'), { code: 'COORD_STORE_LOCKED' })
+      await new Promise((resolve) => server.close(resolve))
     })
 
     it('LG14: is found out by its files where no lock reaches, and is not taken back', async () => {
-      await withDirectory(async (directory) => {
-        const unlocked = (): Storage =>
-          new GuardedStorage(
-            new FileStore(new NodeFiles(directory), segmentBytes, async () => ({ release: async () => {} })),
-            true,
-          )
-        const first = unlocked()
-        await first.open()
-        await first.commit({ append: [record(1)] })
-        const second = unlocked()
-        await second.open()
-        const chunks = [new Uint8Array(3)]
-        const naming = { stage: { zxid: 1n, from: 0, chunks }, checkpoint: { zxid: 1n, chunks: 1 } }
-        const locked = { code: 'COORD_STORE_LOCKED', message: /is not ours any more: process \d+ of .+ has opened it$/ }
-        await assert.rejects(first.commit({ append: [record(2)] }), locked)
-        await assert.rejects(first.open(), locked)
-        await first.close()
-        await second.commit(naming)
-        await second.commit({ append: [record(2, 70_000)] })
-        const third = unlocked()
-        await third.open()
-        await assert.rejects(second.commit({ append: [record(3, 70_000)] }), locked)
-        await second.close()
-        await third.close()
-        const storage = new FileStorage(directory, { segmentBytes })
-        assert.match(plain(await storage.open()), /"1","3 bytes|"checkpoint":\["1"/)
-        await storage.close()
-      })
+      using directory = new TempFolder()
+      const unlocked = (): Storage =>
+        new GuardedStorage(
+          new FileStore(new NodeFiles(directory.path), segmentBytes, async () => ({ release: async () => {} })),
+          true,
+        )
+      const first = unlocked()
+      await first.open()
+      await first.commit({ append: [record(1)] })
+      const second = unlocked()
+      await second.open()
+      const chunks = [new Uint8Array(3)]
+      const naming = { stage: { zxid: 1n, from: 0, chunks }, checkpoint: { zxid: 1n, chunks: 1 } }
+      const locked = { code: 'COORD_STORE_LOCKED', message: /is not ours any more: process \d+ of .+ has opened it$/ }
+      await assert.rejects(first.commit({ append: [record(2)] }), locked)
+      await assert.rejects(first.open(), locked)
+      await first.close()
+      await second.commit(naming)
+      await second.commit({ append: [record(2, 70_000)] })
+      const third = unlocked()
+      await third.open()
+      await assert.rejects(second.commit({ append: [record(3, 70_000)] }), locked)
+      await second.close()
+      await third.close()
+      const storage = new FileStorage(directory.path, { segmentBytes })
+      assert.match(plain(await storage.open()), /"1","3 bytes|"checkpoint":\["1"/)
+      await storage.close()
     })
   })
 
@@ -536,41 +529,30 @@ describe('storage-file', () => {
   })
 
   it('is refused while the store is in use of which it is a copy', async () => {
-    await withDirectory(async (directory) => {
-      const [place, copy] = [join(directory, 'store'), join(directory, 'copy')]
-      const first = new FileStorage(place, { segmentBytes })
-      await first.open()
-      await first.commit({ append: [record(1)] })
-      await copyInUse(place, copy)
-      const early = new FileStorage(copy, { segmentBytes })
-      await assert.rejects(early.open(), { code: 'COORD_STORE_LOCKED', message: /of which it is a copy/ })
-      await early.close()
-      await first.close()
-      const late = new FileStorage(copy, { segmentBytes })
-      assert.equal((await late.open()).records.length, 1)
-      await late.close()
-    })
+    using directory = new TempFolder()
+    const [place, copy] = [directory.at('store'), directory.at('copy')]
+    const first = new FileStorage(place, { segmentBytes })
+    await first.open()
+    await first.commit({ append: [record(1)] })
+    await copyInUse(place, copy)
+    const early = new FileStorage(copy, { segmentBytes })
+    await assert.rejects(early.open(), { code: 'COORD_STORE_LOCKED', message: /of which it is a copy/ })
+    await early.close()
+    await first.close()
+    const late = new FileStorage(copy, { segmentBytes })
+    assert.equal((await late.open()).records.length, 1)
+    await late.close()
   })
 
   it('begins with little of the disk', async () => {
-    await withDirectory(async (directory) => {
-      const storage = new FileStorage(directory)
-      await storage.open()
-      await storage.commit({ append: [record(1)] })
-      await storage.close()
-      const sizes = await Promise.all(
-        (await readdir(directory)).map(async (name) => (await stat(join(directory, name))).size),
-      )
-      assert.ok(sizes.reduce((sum, size) => sum + size, 0) < 3.1 * 2 ** 20, sizes.join(', '))
-    })
+    using directory = new TempFolder()
+    const storage = new FileStorage(directory.path)
+    await storage.open()
+    await storage.commit({ append: [record(1)] })
+    await storage.close()
+    const sizes = await Promise.all(
+      (await readdir(directory.path)).map(async (name) => (await stat(directory.at(name))).size),
+    )
+    assert.ok(sizes.reduce((sum, size) => sum + size, 0) < 3.1 * 2 ** 20, sizes.join(', '))
   })
 })
-
-async function withDirectory(use: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-  try {
-    await use(directory)
-  } finally {
-    await rm(directory, { recursive: true })
-  }
-}

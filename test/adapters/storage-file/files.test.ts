@@ -1,22 +1,18 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { behind, NodeFiles } from '../../../adapters/storage-file/files.ts'
+import { folderFor } from '../../temp-folder.ts'
 
 describe('files', () => {
-  let parent: string
+  const parent = folderFor('all')
   let files: NodeFiles
 
   before(async () => {
-    parent = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-    files = new NodeFiles(join(parent, 'a', 'b'))
+    files = new NodeFiles(parent.at('a', 'b'))
     await files.makeDirectory()
     await files.makeDirectory()
   })
-
-  after(() => rm(parent, { recursive: true }))
 
   it('are made, written in parts, read, renamed over another one, and removed', async () => {
     for (const mode of ['new', 'edit', 'durable'] as const) {

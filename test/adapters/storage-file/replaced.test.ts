@@ -1,10 +1,10 @@
 /** Somebody deletes or replaces the files of a store that is in use: a write that the next start would not find is refused. */
 import assert from 'node:assert/strict'
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { copyInUse } from '../../copy-in-use.ts'
+import { TempFolder } from '../../temp-folder.ts'
 
 const change = (text: string): { values: Map<string, Uint8Array> } => ({ values: new Map([['a', Buffer.from(text)]]) })
 
@@ -26,8 +26,8 @@ const replacements: Readonly<Record<string, (directory: string, backup: string) 
 describe('a store of files in use', () => {
   for (const [what, replace] of Object.entries(replacements)) {
     it(`refuses the next write when it was ${what}`, async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'store-'))
-      const [directory, backup] = [join(folder, 'store'), join(folder, 'backup')]
+      using folder = new TempFolder()
+      const [directory, backup] = [folder.at('store'), folder.at('backup')]
       const storage = new FileStorage(directory)
       try {
         await storage.open()
@@ -38,7 +38,6 @@ describe('a store of files in use', () => {
         await assert.rejects(storage.commit(change('later')), { code: 'COORD_STORE_FAILED' })
       } finally {
         await storage.close()
-        rmSync(folder, { recursive: true, force: true })
       }
     })
   }

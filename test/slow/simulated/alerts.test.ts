@@ -1,11 +1,11 @@
 /** The alert rules fire in each incident, and on none of ten ordinary days: Prometheus evaluates what real members told. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { Recording, rulesFile } from '../../monitoring/recording.ts'
 import { incidents, ordinaryDays, type Scene } from '../../monitoring/scenes.ts'
+import { TempFolder } from '../../temp-folder.ts'
 
 /** The names of the alerts that fire at any time. */
 async function firing({ options, happens }: Scene): Promise<string[]> {
@@ -24,17 +24,13 @@ async function firing({ options, happens }: Scene): Promise<string[]> {
       },
     ],
   }
-  const scratch = mkdtempSync(join(tmpdir(), 'alerts-'))
-  try {
-    const file = join(scratch, 'test.json')
-    writeFileSync(file, JSON.stringify({ rule_files: [resolve(rulesFile)], evaluation_interval: '15s', tests: [test] }))
-    const { stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
-    const [, got] = /\bgot:([\s\S]*)$/.exec(`${stdout}${stderr}`) ?? []
-    assert.ok(got !== undefined, `${stdout}${stderr}`)
-    return [...got.matchAll(/alertname="(\w+)"/g)].map(([, name = '']) => name).sort()
-  } finally {
-    rmSync(scratch, { recursive: true })
-  }
+  using scratch = new TempFolder()
+  const file = scratch.at('test.json')
+  writeFileSync(file, JSON.stringify({ rule_files: [resolve(rulesFile)], evaluation_interval: '15s', tests: [test] }))
+  const { stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
+  const [, got] = /\bgot:([\s\S]*)$/.exec(`${stdout}${stderr}`) ?? []
+  assert.ok(got !== undefined, `${stdout}${stderr}`)
+  return [...got.matchAll(/alertname="(\w+)"/g)].map(([, name = '']) => name).sort()
 }
 
 describe('alert rules', () => {

@@ -2,35 +2,32 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { applyEdit } from '../../mutants/mutant.ts'
 import { type TestMutant, testMutants } from '../../mutants/test-mutants.ts'
 import { sampled } from '../../sampled.ts'
+import { folderFor } from '../../temp-folder.ts'
 
 const copied = ['package.json', 'tsconfig.json', '.mocharc.json', 'lib', 'adapters', 'test']
 
 const mutants = sampled(testMutants)
 
 describe('a deliberate bug', () => {
-  let folder = ''
+  const folder = folderFor('all')
 
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), 'embedded-coord-mutants-'))
-    for (const part of copied) cpSync(part, join(folder, part), { recursive: true })
-    symlinkSync(resolve('node_modules'), join(folder, 'node_modules'), 'dir')
+    for (const part of copied) cpSync(part, folder.at(part), { recursive: true })
+    symlinkSync(resolve('node_modules'), folder.at('node_modules'), 'dir')
   })
 
-  after(() => rmSync(folder, { recursive: true, force: true }))
-
   it('is what is caught: without one, all the tests pass in the copy', async () => {
-    assert.ok(await passes(folder, ...new Set(mutants.map(({ caughtBy }) => caughtBy))))
+    assert.ok(await passes(folder.path, ...new Set(mutants.map(({ caughtBy }) => caughtBy))))
   }).timeout(300_000)
 
   for (const mutant of mutants) {
     it(`is caught: ${mutant.title}`, async () => {
-      assert.ok(await isCaught(folder, mutant), `${mutant.caughtBy} passes`)
+      assert.ok(await isCaught(folder.path, mutant), `${mutant.caughtBy} passes`)
     }).timeout(120_000)
   }
 })

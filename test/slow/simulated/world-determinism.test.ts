@@ -4,11 +4,9 @@
  */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { folderFor } from '../../temp-folder.ts'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../..', import.meta.url))
@@ -24,16 +22,12 @@ async function hashesOf(node: string): Promise<string> {
 }
 
 describe('the traces of the seeded world', () => {
-  let folder = ''
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'world-'))
-  })
-  after(() => rm(folder, { recursive: true, force: true }))
+  const folder = folderFor('all')
 
   it('are the same in two runs, and on Node 20, 22 and 24', async () => {
     const packages = ['node22@npm:node@22', 'node24@npm:node@24']
-    await run('npm', ['install', '--no-save', '--no-audit', '--no-fund', '--prefix', folder, ...packages])
-    const others = ['node22', 'node24'].map((name) => join(folder, 'node_modules', name, 'bin', 'node'))
+    await run('npm', ['install', '--no-save', '--no-audit', '--no-fund', '--prefix', folder.path, ...packages])
+    const others = ['node22', 'node24'].map((name) => folder.at('node_modules', name, 'bin', 'node'))
     const hashes = await Promise.all([process.execPath, process.execPath, ...others].map(hashesOf))
     const versions = await Promise.all(others.map(async (node) => (await run(node, ['-v'])).stdout.trim()))
     assert.match(versions.join(), /v22\..*v24\./)
