@@ -7,7 +7,6 @@ import { MemoryLevel } from 'memory-level'
 import type { EnsembleStatus } from '../../adapters/cli/commands/status.ts'
 import type { CopyCounts } from '../../adapters/cli/copy-tree.ts'
 import { Ensemble } from '../../adapters/cli/ensemble.ts'
-import { run } from '../../adapters/cli/run.ts'
 import { serveClients } from '../../adapters/clients/index.ts'
 import { levelStorage } from '../../adapters/storage-level/index.ts'
 import { serveZooKeeper } from '../../adapters/zookeeper/index.ts'
@@ -17,12 +16,8 @@ import type { Storage } from '../../lib/ports/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { memberTls } from './certificates.ts'
-
-interface Output {
-  readonly code: number
-  readonly out: string
-  readonly error: string
-}
+import type { Said } from './run-cli.ts'
+import { runCli } from './run-cli.ts'
 
 const secret = 'of the test'
 
@@ -35,22 +30,8 @@ describe('embedded-coord', () => {
 
   after(() => coord.close())
 
-  /** `isTerminal`: whether the output is for a person. */
-  async function cli(
-    words: readonly string[],
-    environment: NodeJS.ProcessEnv = {},
-    isTerminal = true,
-  ): Promise<Output> {
-    const texts = { out: '', error: '' }
-    const streams = {
-      out: (data: string | Uint8Array) =>
-        (texts.out += typeof data === 'string' ? data : Buffer.from(data).toString('latin1')),
-      error: (text: string) => (texts.error += text),
-      isTerminal,
-    }
-    const known = { COORD_PEERS: coord.member.address, COORD_SECRET: secret, ...environment }
-    return { code: await run(words, known, streams), ...texts }
-  }
+  const cli = (words: readonly string[], environment: NodeJS.ProcessEnv = {}, isTerminal = true): Promise<Said> =>
+    runCli(words, { COORD_PEERS: coord.member.address, COORD_SECRET: secret, ...environment }, isTerminal)
 
   const json = async <T>(...words: readonly string[]): Promise<T> => {
     const { code, out } = await cli([...words, '--json'])
@@ -336,7 +317,7 @@ describe('embedded-coord', () => {
       port: 0,
       authenticate: (_request, token) => grants[token as keyof typeof grants],
     })
-    const as = (token: string, ...words: string[]): Promise<Output> => {
+    const as = (token: string, ...words: string[]): Promise<Said> => {
       const [command = '', ...rest] = words
       return cli([command, '--url', served.address, ...rest], { COORD_TOKEN: token })
     }

@@ -2,6 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { PageMember, Task } from './page-member.ts'
 
@@ -41,9 +42,7 @@ export class PageProcess {
   }
 
   async kill(): Promise<void> {
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return
-    this.#child.kill('SIGKILL')
-    await once(this.#child, 'exit')
+    await stop(this.#child)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Three members in separate processes, each with a gateway, for foreign clients. */
 import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
+import { ask, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { superDigest } from '../zookeeper/server.ts'
 
@@ -34,9 +34,7 @@ export class GatewayFleet implements AsyncDisposable {
     const fleet = new GatewayFleet(children, gatewayPorts, peers)
     await Promise.all(
       children.map(async (child, index) => {
-        const answered = once(child, 'message')
-        child.send({ port: ports[index], peers, gatewayPort: gatewayPorts[index], superDigest })
-        const [answer] = await answered
+        const answer = await ask(child, { port: ports[index], peers, gatewayPort: gatewayPorts[index], superDigest })
         if (answer !== 'serves') throw new Error(String(answer))
       }),
     )
@@ -54,13 +52,6 @@ export class GatewayFleet implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(
-      this.#children.map(async (child) => {
-        if (child.exitCode !== null || child.signalCode !== null) return
-        const exited = once(child, 'exit')
-        child.kill('SIGKILL')
-        await exited
-      }),
-    )
+    await Promise.all(this.#children.map((child) => stop(child)))
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { outputOf } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { until } from '../sockets/fixture.ts'
 import { textOf } from './pages.ts'
@@ -63,8 +64,7 @@ export async function runTogether(
 
 /** The exit code of an ended process, and its whole output. */
 export async function ended(child: ChildProcess): Promise<{ code: unknown; output: string }> {
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream?.setEncoding('utf8').on('data', (part) => (output += part))
+  const output = outputOf(child)
   const [code, signal] = await once(child, 'close')
-  return { code: code ?? signal, output }
+  return { code: code ?? signal, output: output() }
 }

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Bundle } from '../bundle.ts'
+import { stop } from '../children.ts'
 import { until } from '../sockets/fixture.ts'
 import { requireProgram } from './neighbour.ts'
 
@@ -76,14 +76,8 @@ class Containers implements AsyncDisposable {
     return { child, lines }
   }
 
-  async stop(child: ChildProcess): Promise<void> {
-    if (child.exitCode !== null || child.signalCode !== null) return
-    child.kill('SIGKILL')
-    await once(child, 'exit')
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#children) await this.stop(child)
+    for (const child of this.#children) await stop(child)
     for (const network of this.#networks) ip('netns', 'delete', network)
     rmSync(this.volume, { recursive: true, force: true })
     this.#bundle[Symbol.dispose]()
@@ -110,7 +104,7 @@ describe('in containers', function () {
     for (const number of [1, 2, 3]) assert.ok(existsSync(join(containers.volume, `10.99.0.${number}.snapshot`)))
     const runs = ({ lines }: (typeof members)[0]): boolean => lines.includes('runs the singleton')
     const first = await until('one runs the singleton', () => members.find(runs))
-    await containers.stop(first.child)
+    await stop(first.child)
     await until('another one runs it', () => members.filter(runs).length === 2, 40_000)
   })
 
@@ -121,7 +115,7 @@ describe('in containers', function () {
     const guest = containers.start('sharer', 2)
     await until('the second has joined', () => guest.lines.includes('joined'), 40_000)
     assert.equal(guest.lines.includes('has the lock'), false)
-    await containers.stop(host.child)
+    await stop(host.child)
     await until('the second has the lock', () => guest.lines.includes('has the lock'), 40_000)
   })
 })

@@ -1,11 +1,11 @@
 /** Programs that this project does not control, each with a configuration and a folder of its own. They end with the test. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { outputOf, stop } from '../children.ts'
 import { until } from '../sockets/fixture.ts'
 
 /** Skips the test, and names the program, if that is not installed. */
@@ -27,16 +27,10 @@ export interface NeighbourOptions {
 export class Neighbour implements AsyncDisposable {
   readonly #folder: string
   readonly #child: ChildProcess
-  #said = ''
 
   private constructor(folder: string, child: ChildProcess) {
     this.#folder = folder
     this.#child = child
-    const note = (text: Buffer): void => {
-      this.#said += text.toString()
-    }
-    child.stdout?.on('data', note)
-    child.stderr?.on('data', note)
   }
 
   static async start({ program, files, args, port }: NeighbourOptions): Promise<Neighbour> {
@@ -46,9 +40,10 @@ export class Neighbour implements AsyncDisposable {
     const env = { ...process.env, HOME: folder }
     const child = spawn(program, args(folder), { stdio: ['ignore', 'pipe', 'pipe'], env })
     const neighbour = new Neighbour(folder, child)
+    const said = outputOf(child)
     try {
       await until(`${program} listens`, async () => {
-        assert.equal(child.exitCode, null, `${program} has ended: ${neighbour.#said}`)
+        assert.equal(child.exitCode, null, `${program} has ended: ${said()}`)
         return accepts(port)
       })
       return neighbour
@@ -59,10 +54,7 @@ export class Neighbour implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode === null && this.#child.signalCode === null) {
-      this.#child.kill('SIGTERM')
-      await once(this.#child, 'exit')
-    }
+    await stop(this.#child, 'SIGTERM')
     rmSync(this.#folder, { recursive: true, force: true })
   }
 }

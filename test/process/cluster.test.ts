@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { Bundle } from '../bundle.ts'
+import { kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 
 const source = 'test/process/cluster-worker.ts'
@@ -13,8 +14,7 @@ async function workersOn(place: 'port' | 'shared'): Promise<readonly string[]> {
   const primary = fork(bundle.programOf(source), [place, `${port}`], { execArgv: [] })
   const said: string[] = []
   while (said.length < 3) said.push(`${(await once(primary, 'message'))[0]}`)
-  primary.kill('SIGTERM')
-  await once(primary, 'exit')
+  await kill(primary, 'SIGTERM')
   return said.sort()
 }
 

@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../bundle.ts'
+import { isRunning, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
+import { until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 interface Answer {
   readonly done?: string
@@ -39,7 +38,7 @@ export class App {
   }
 
   get isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null
+    return isRunning(this.#child)
   }
 
   async ask(type: string, more: object = {}): Promise<Answer> {
@@ -63,9 +62,7 @@ export class App {
   }
 
   async kill(): Promise<void> {
-    if (!this.isRunning) return
-    this.#child.kill('SIGKILL')
-    await once(this.#child, 'exit')
+    await stop(this.#child)
   }
 
   /** A regular exit: the coord closes, and the process has nothing left to do. */
@@ -82,17 +79,18 @@ export class App {
 /** The store of a fleet: none, LevelDB, or files. */
 export type FleetStore = 'none' | 'level' | 'file'
 
-export class Fleet {
+export class Fleet implements AsyncDisposable {
   readonly acknowledged: Map<string, string> = new Map()
   readonly apps: (App | undefined)[] = []
   /** Each epoch's leader, by its own report. */
   readonly leaders: Map<number, string> = new Map()
   /** The longest time between acknowledged writes, milliseconds. */
   longestGapMs = 0
+  readonly size: number
   readonly #store: FleetStore
-  readonly #size: number
+
   #acknowledgedAt: number | undefined
-  readonly #directory = mkdtempSync(join(tmpdir(), 'embedded-coord-fleet-'))
+  readonly #directory = new TempFolder()
   #ports: number[] = []
 
   /** The program of its processes. */
@@ -100,12 +98,8 @@ export class Fleet {
 
   constructor(store: FleetStore, size = 3, appScript: string = script) {
     this.#store = store
-    this.#size = size
+    this.size = size
     this.script = appScript
-  }
-
-  get size(): number {
-    return this.#size
   }
 
   noteAcknowledged(value: string, path: string): void {
@@ -122,7 +116,7 @@ export class Fleet {
   }
 
   async start(): Promise<void> {
-    if (this.#ports.length === 0) this.#ports = await freePorts(this.#size)
+    if (this.#ports.length === 0) this.#ports = await freePorts(this.size)
     await Promise.all(this.#ports.map((_, index) => this.launch(index)))
   }
 
@@ -132,7 +126,7 @@ export class Fleet {
     this.apps[index] = app
     const peers = this.#ports.map((port) => `ws://127.0.0.1:${port}`)
     const store = this.#store
-    const dir = store === 'none' ? {} : { store, dir: join(this.#directory, `${index}`) }
+    const dir = store === 'none' ? {} : { store, dir: this.#directory.at(`${index}`) }
     try {
       await app.ask('join', { name: `app-${index}`, port: this.#ports[index], peers, joinTimeoutMs, ...dir })
     } catch (error) {
@@ -148,29 +142,20 @@ export class Fleet {
 
   /** The leader's index; waits until all running members agree on one. */
   async leader(): Promise<number> {
-    return this.eventually(async () => {
+    const agreed = async (): Promise<number | undefined> => {
       const running = this.running()
       const roles = await Promise.all(running.map((app) => app.ask('role')))
       const leading = running.filter((_, index) => roles[index]?.role === 'leader')
       const settled = roles.every(({ state, role }) => state === 'connected' && role !== 'looking')
       return leading.length === 1 && settled ? this.apps.indexOf(leading[0]) : undefined
-    })
+    }
+    return until('one leads', agreed, 60_000)
   }
 
   /** Waits for `count` more acknowledged writes. */
   async progress(count: number): Promise<void> {
     const target = this.acknowledged.size + count
-    await this.eventually(async () => (this.acknowledged.size >= target ? true : undefined))
-  }
-
-  async eventually<T>(attempt: () => Promise<T | undefined>, limitMs = 60_000): Promise<T> {
-    const limit = Date.now() + limitMs
-    for (;;) {
-      const found = await attempt()
-      if (found !== undefined) return found
-      assert.ok(Date.now() < limit, `not within ${limitMs} ms`)
-      await sleep(20)
-    }
+    await until('writes are acknowledged', () => this.acknowledged.size >= target, 60_000)
   }
 
   /** Every acknowledged write exists once, at its path. */
@@ -184,7 +169,7 @@ export class Fleet {
         failure = error
         return undefined
       })
-    const listed = this.eventually(list)
+    const listed = until('the writes are listed', list, 60_000)
     const { entries = [] } = await listed.catch(() => assert.fail(`the writes cannot be listed: ${String(failure)}`))
     const paths = new Map<string, string>()
     for (const [path, value] of entries) {
@@ -195,8 +180,8 @@ export class Fleet {
     assert.ok(this.acknowledged.size > 0)
   }
 
-  async dispose(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.running().map((app) => app.kill()))
-    rmSync(this.#directory, { recursive: true, force: true })
+    this.#directory[Symbol.dispose]()
   }
 }

@@ -1,40 +1,28 @@
 /** Sessions of killed processes end at once, despite their long timeouts. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import type { ChildProcess } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { joinEnsemble } from '../../lib/index.ts'
 import { livesDirectory, showsLives } from '../../lib/runtime/machine/process-life.ts'
 import { built } from '../bundle.ts'
+import { kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
+import { ran } from './sharer.ts'
 
-const library = pathToFileURL(await built('lib/index.ts')).href
 const storage = pathToFileURL(await built('adapters/storage-file/index.ts')).href
 
 /** The duration of each test without a proof. */
 const sessionTimeoutMs = 600_000
 
 /** A process that joins with these options, runs `text` with its `coord`, and reports. */
-async function started(options: object, text: string): Promise<ChildProcess> {
-  const program = `
-    import { joinEnsemble } from '${library}'
+function started(options: object, text: string): Promise<ChildProcess> {
+  return ran(`
     import { FileStorage } from '${storage}'
     const { folder, ...options } = ${JSON.stringify({ sessionTimeoutMs, ...options })}
     const coord = await joinEnsemble({ ...options, storage: folder && new FileStorage(folder) })
-    ${text}
-    console.log('done')`
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  await once(child.stdout, 'data')
-  return child
-}
-
-async function kill(child: ChildProcess): Promise<void> {
-  child.kill('SIGKILL')
-  await once(child, 'exit')
+    ${text}`)
 }
 
 describe('a process that is killed', function () {

@@ -10,21 +10,18 @@ const library = pathToFileURL(await built('lib/index.ts')).href
 /** Long enough for a busy machine: only a proven death frees a lock earlier. */
 export const sessionTimeoutMs = 60_000
 
-/** Another process that shares a member, runs `text` with its `coord`, and says so. */
-export async function started(share: string, text = '', options: JoinOptions = {}): Promise<ChildProcess> {
-  const program = `
-    import { joinEnsemble } from '${library}'
-    const coord = await joinEnsemble(${JSON.stringify({ share, sessionTimeoutMs, crashDelayMs: 0, ...options })})
-    ${text}
-    console.log('done')`
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
+/** Another process that runs this program, and says so. */
+export async function ran(program: string): Promise<ChildProcess> {
+  const text = `import { joinEnsemble } from '${library}'\n${program}\nconsole.log('done')`
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', text], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
-  await once(child.stdout as NonNullable<typeof child.stdout>, 'data')
+  await once(child.stdout, 'data')
   return child
 }
 
-export async function kill(child: ChildProcess): Promise<void> {
-  child.kill('SIGKILL')
-  await once(child, 'exit')
+/** One that shares a member, and runs `text` with its `coord`. */
+export function started(share: string, text = '', options: JoinOptions = {}): Promise<ChildProcess> {
+  const given = JSON.stringify({ share, sessionTimeoutMs, crashDelayMs: 0, ...options })
+  return ran(`const coord = await joinEnsemble(${given})\n${text}`)
 }

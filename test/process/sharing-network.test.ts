@@ -10,8 +10,9 @@ import { serveClients } from '../../adapters/clients/index.ts'
 import { serveOperatorPage } from '../../adapters/operator/index.ts'
 import { serveZooKeeper } from '../../adapters/zookeeper/index.ts'
 import { type Coord, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
+import { kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
-import { kill, sessionTimeoutMs, started } from './sharer.ts'
+import { sessionTimeoutMs, started } from './sharer.ts'
 
 describe('a shared member of a larger ensemble', function () {
   this.timeout(120_000)

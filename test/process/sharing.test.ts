@@ -7,14 +7,15 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { AggregatorRegistry, Registry } from 'prom-client'
-import { run } from '../../adapters/cli/run.ts'
 import { observe } from '../../adapters/metrics/index.ts'
 import { serveOperatorPage } from '../../adapters/operator/index.ts'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { type Coord, type JoinOptions, joinEnsemble, verifySnapshot } from '../../lib/index.ts'
 import type { NodeView } from '../../lib/operator/index.ts'
 import { sampleOf, scrape } from '../adapters/metrics/scrape.ts'
-import { kill, sessionTimeoutMs, started } from './sharer.ts'
+import { runCli } from '../adapters/run-cli.ts'
+import { kill } from '../children.ts'
+import { sessionTimeoutMs, started } from './sharer.ts'
 
 describe('processes that share a member', function () {
   this.timeout(120_000)
@@ -163,9 +164,8 @@ describe('processes that share a member', function () {
   it('are told apart by operators', async () => {
     const host = await started(share)
     await joined()
-    let out = ''
-    const streams = { out: (text: unknown) => (out += String(text)), error: () => {}, isTerminal: false }
-    assert.equal(await run(['processes', '--share', share], {}, streams), 0)
+    const { code, out } = await runCli(['processes', '--share', share], {}, false)
+    assert.equal(code, 0)
     for (const pid of [host.pid, process.pid])
       assert.match(out, new RegExp(`^process ${pid}, through shared +[1-9]`, 'm'))
     assert.doesNotMatch(out, /^shared +\d/m)
@@ -176,11 +176,11 @@ describe('processes that share a member', function () {
     // Windows stops no process.
     if (process.platform === 'win32') this.skip()
     const host = await started(share)
-    const texts: string[] = []
-    const streams = { out: () => {}, error: (text: string) => texts.push(text), isTerminal: false }
+
     host.kill('SIGSTOP')
-    assert.equal(await run(['status', '--share', share, '--timeout', '1'], {}, streams), 2)
-    assert.match(texts.join(''), new RegExp(`process ${host.pid}, which hosts the member, does not answer`))
+    const { code, error } = await runCli(['status', '--share', share, '--timeout', '1'], {}, false)
+    assert.equal(code, 2)
+    assert.match(error, new RegExp(`process ${host.pid}, which hosts the member, does not answer`))
     host.kill('SIGCONT')
     await kill(host)
   })
@@ -211,10 +211,8 @@ describe('processes that share a member', function () {
     const host = await joined({ namespace: '/app' })
     const guest = await joined()
     const cli = async (command: string, ...words: string[]): Promise<string> => {
-      const texts: string[] = []
-      const streams = { out: (text: string) => texts.push(text), error: (text: string) => texts.push(text) }
-      const code = await run([command, '--share', share, ...words], {}, streams)
-      return `${code} ${texts.join('')}`
+      const { code, text } = await runCli([command, '--share', share, ...words], {}, false)
+      return `${code} ${text}`
     }
     assert.match(await cli('status'), /^0 a quorum serves: shared leads epoch \d+, with 1 voter\n/)
     assert.equal(await cli('create', '/config', '1'), '0 /config\n')

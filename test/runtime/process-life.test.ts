@@ -16,6 +16,7 @@ import {
   socketsOf,
 } from '../../lib/runtime/machine/process-life.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
+import { kill } from '../children.ts'
 import { until } from '../sockets/fixture.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { LivingProcesses } from './living-process.ts'
@@ -153,8 +154,7 @@ describe('the life of a process', function () {
       setInterval(() => {}, 1000)`)
     const [life = '', heir] = line.split(' ')
     const sockets = socketsFrom(life)
-    child.kill('SIGKILL')
-    await once(child, 'exit')
+    await kill(child)
     assert.equal(await findingOf(sockets), 'alive')
     process.kill(Number(heir), 'SIGKILL')
     await until('nothing holds the sockets', async () => (await findingOf(sockets)) === 'dead')
@@ -177,8 +177,7 @@ describe('the life of a process', function () {
     const [before, life = '', after] = line.split(' ')
     assert.deepEqual({ before, after }, { before: 'undefined', after: life })
     assert.equal(await findingOf(socketsFrom(life)), 'alive')
-    child.kill('SIGKILL')
-    await once(child, 'exit')
+    await kill(child)
     assert.equal(await findingOf(socketsFrom(life)), 'dead')
     removeAll(socketsFrom(life))
   })
@@ -188,8 +187,7 @@ describe('the life of a process', function () {
     const { child: other, line: otherLine } = await processes.start(live)
     const [a, b] = socketsFrom(line) as [LifeSocket, LifeSocket]
     const dead = socketsFrom(otherLine)
-    other.kill('SIGKILL')
-    await once(other, 'exit')
+    await kill(other)
     // An obstacle replaces both files.
     const replace = (put: (path: string, index: number) => void): void => {
       for (const [index, { path }] of [a, b].entries()) {
@@ -214,16 +212,14 @@ describe('the life of a process', function () {
     }
     // One file alone proves nothing either.
     unlinkSync(a.path)
-    child.kill('SIGKILL')
-    await once(child, 'exit')
+    await kill(child)
     assert.equal(await findingOf([a, b]), 'unseen')
     removeAll([a, b, ...dead])
   })
 
   it('is neither begun nor judged without free file descriptors', async () => {
     const { child, line } = await processes.start(live)
-    child.kill('SIGKILL')
-    await once(child, 'exit')
+    await kill(child)
     const { line: told } = await processes.start(
       `
       import { openSync } from 'node:fs'
@@ -265,8 +261,7 @@ describe('the life of a process', function () {
     const [ofLiving, ofOld] = [filesOf(living), filesOf(old)]
     const sweep = new LifeSweep(directory.path)
     assert.equal(await sweep.sweep(), 0)
-    old.child.kill('SIGKILL')
-    await once(old.child, 'exit')
+    await kill(old.child)
     // It may have died a moment ago: its sessions need the proof.
     assert.equal(await sweep.sweep(), 0)
     assert.equal(await sweep.sweep(), 2)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { outputOf } from '../children.ts'
 
 describe('examples/fleet', function () {
   // It takes six seconds; a busy machine may need more.
@@ -43,13 +44,6 @@ describe('examples/fleet', function () {
 
 function run(): ChildProcessWithoutNullStreams {
   return spawn(process.execPath, ['--import', 'tsx', 'examples/fleet/run.ts'])
-}
-
-/** Its output so far. */
-function outputOf({ stdout, stderr }: ChildProcessWithoutNullStreams): () => string {
-  let text = ''
-  for (const stream of [stdout, stderr]) stream.setEncoding('utf8').on('data', (part: string) => (text += part))
-  return () => text
 }
 
 /** The fleet's processes, once they are there. */

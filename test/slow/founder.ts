@@ -51,10 +51,4 @@ export class Founder {
     this.child.send(value)
     return this.told('read')
   }
-
-  async kill(): Promise<void> {
-    const exit = once(this.child, 'exit')
-    this.child.kill('SIGKILL')
-    await exit
-  }
 }

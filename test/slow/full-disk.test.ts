@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
+import { Children } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { Founder } from './founder.ts'
@@ -27,25 +28,23 @@ describe('an ensemble in which one disk is full', () => {
     const own = folder.at('orders-1')
     mkdirSync(own)
     const ports = await freePorts(3)
+    await using children = new Children()
     const founders = ports.map((_, index) => new Founder(folder.path, ports, index, index === 1 ? '24m' : undefined))
     const [first, full] = founders as [Founder, Founder]
+    for (const { child } of founders) children.add(child)
     const ballast = `/proc/${full.child.pid}/root${own}/.ballast`
-    try {
-      await Promise.all(founders.map((founder) => founder.told('joined')))
-      const large = 'x'.repeat(200_000)
-      for (let count = 0; !full.warnings.some((text) => text.includes('the disk is full: make room')); count += 1) {
-        assert.ok(count < 200, full.warnings.join('\n'))
-        // It frees old files of its journal.
-        fill(ballast)
-        await first.ask(`${large}${count}`)
-      }
-      for (let count = 0; count < 10; count += 1) await first.ask(`${large}${count}`)
-      await first.ask('meanwhile')
-      rmSync(ballast)
-      assert.equal(await full.ask(''), 'meanwhile')
-      assert.ok(full.warnings.every((text) => !text.includes('gets a new id')))
-    } finally {
-      for (const founder of founders) await founder.kill()
+    await Promise.all(founders.map((founder) => founder.told('joined')))
+    const large = 'x'.repeat(200_000)
+    for (let count = 0; !full.warnings.some((text) => text.includes('the disk is full: make room')); count += 1) {
+      assert.ok(count < 200, full.warnings.join('\n'))
+      // It frees old files of its journal.
+      fill(ballast)
+      await first.ask(`${large}${count}`)
     }
+    for (let count = 0; count < 10; count += 1) await first.ask(`${large}${count}`)
+    await first.ask('meanwhile')
+    rmSync(ballast)
+    assert.equal(await full.ask(''), 'meanwhile')
+    assert.ok(full.warnings.every((text) => !text.includes('gets a new id')))
   }).timeout(300_000)
 })

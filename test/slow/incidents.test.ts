@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { run } from '../../adapters/cli/run.ts'
+import type { Said } from '../adapters/run-cli.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { Chromium, hasChromium } from '../browser/chromium.ts'
+import { ask } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { incidents as scenes } from '../monitoring/scenes.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const app = fileURLToPath(new URL('./troubled-app.ts', import.meta.url))
 const secret = 'of the test'
@@ -41,12 +41,14 @@ describe('an incident', () => {
   /** The addresses of their pages. */
   const pages: string[] = []
   let browser: Chromium
-  const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-incidents-'))
+  let folder: TempFolder
+
   let ports: readonly number[] = []
   let environment: NodeJS.ProcessEnv = {}
 
   before(async function () {
     this.timeout(300_000)
+    folder = new TempFolder()
     assert.ok(hasChromium(), 'this needs the Debian package chromium, or the program that CHROMIUM names')
     browser = await Chromium.start()
     ports = await freePorts(4)
@@ -62,7 +64,7 @@ describe('an incident', () => {
   after(async () => {
     await browser?.[Symbol.asyncDispose]()
     for (const child of processes) child.kill('SIGKILL')
-    rmSync(folder, { recursive: true, force: true })
+    folder[Symbol.dispose]()
   })
 
   async function start(
@@ -70,7 +72,7 @@ describe('an incident', () => {
     { imports = [], isDiskSmall = false, env = {} }: { imports?: string[]; isDiskSmall?: boolean; env?: object } = {},
   ): Promise<void> {
     const own = { NAME: `orders-${number}`, PORT: `${ports[number - 1]}` }
-    const disk = isDiskSmall ? { DIRECTORY: join(folder, `${number}`) } : {}
+    const disk = isDiskSmall ? { DIRECTORY: folder.at(`${number}`) } : {}
     const command = [process.execPath, ...imports, '--import', 'tsx', app]
     const child = spawn('sh', ['-c', isDiskSmall ? smallDisk : 'exec "$@"', 'sh', ...command], {
       env: { ...environment, ...own, ...disk, ...env },
@@ -81,21 +83,9 @@ describe('an incident', () => {
     pages[number - 1] = url
   }
 
-  async function cli(...words: readonly string[]) {
-    const texts = { out: '', error: '' }
-    const code = await run(words, environment, {
-      out: (text) => (texts.out += text),
-      error: (text) => (texts.error += text),
-      isTerminal: true,
-    })
-    return { code, text: `${texts.out}${texts.error}` }
-  }
+  const cli = (...words: readonly string[]): Promise<Said> => runCli(words, environment)
 
-  async function tell(number: number, trouble: string): Promise<void> {
-    const child = processes[number - 1] as ChildProcess
-    child.send(trouble)
-    await once(child, 'message')
-  }
+  const tell = (number: number, trouble: string): Promise<void> => ask(processes[number - 1] as ChildProcess, trouble)
 
   const incidents: readonly Incident[] = [
     {

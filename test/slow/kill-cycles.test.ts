@@ -14,24 +14,20 @@ const paceMs = 15
 
 async function kill(script: string, ensemble: number, count: number): Promise<Fleet> {
   const random = new Prng(seed, `kills ${ensemble}`)
-  const fleet = new Fleet(ensemble % 2 === 0 ? 'level' : 'file', 3, script)
-  try {
-    await fleet.start()
-    await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
-    for (let cycle = 0; cycle < count; cycle++) {
-      await fleet.progress(10)
-      const first = random.between(0, 2)
-      const victims = [0, 1, 2].map((index) => (first + index) % 3).slice(0, random.pick([1, 1, 1, 2, 3]))
-      await Promise.all(victims.map((index) => (fleet.apps[index] as App).kill()))
-      const back = await Promise.all(victims.map((index) => fleet.launch(index)))
-      await Promise.all(back.map((app) => app.ask('write', { paceMs })))
-    }
-    await fleet.leader()
-    await fleet.check()
-    return fleet
-  } finally {
-    await fleet.dispose()
+  await using fleet = new Fleet(ensemble % 2 === 0 ? 'level' : 'file', 3, script)
+  await fleet.start()
+  await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
+  for (let cycle = 0; cycle < count; cycle++) {
+    await fleet.progress(10)
+    const first = random.between(0, 2)
+    const victims = [0, 1, 2].map((index) => (first + index) % 3).slice(0, random.pick([1, 1, 1, 2, 3]))
+    await Promise.all(victims.map((index) => (fleet.apps[index] as App).kill()))
+    const back = await Promise.all(victims.map((index) => fleet.launch(index)))
+    await Promise.all(back.map((app) => app.ask('write', { paceMs })))
   }
+  await fleet.leader()
+  await fleet.check()
+  return fleet
 }
 
 describe('durable members under kill -9', () => {

@@ -12,6 +12,7 @@ import { serveClients } from 'embedded-coord/adapters/clients'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { connect } from 'embedded-coord/client'
 import { built } from '../bundle.ts'
+import { Children } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 
@@ -60,32 +61,29 @@ describe('a member in a thread', function () {
       // A busy machine's pauses are no failures.
       timing: { pingIntervalMs: 250, syncLimitMs: 4_000 },
     })
-    const child = started(optionsOf(0), block)
-    try {
-      const others = await Promise.all([1, 2].map((index) => joinEnsemble(optionsOf(index))))
-      const [one, two] = others as [(typeof others)[0], (typeof others)[0]]
-      assert.equal(await line(child), 'locked')
-      await one.transferLeadership('m0')
-      while (one.member.leader?.name !== 'm0') await sleep(20)
-      const { epoch } = one.member
-      const waiting = two.tryLock('/lock')
-      const said = line(child)
-      child.stdin?.write('block\n')
-      const [since, longest] = [performance.now(), { ms: 0 }]
-      await one.create('/n')
-      while (performance.now() - since < blockedMs) {
-        const begun = performance.now()
-        await one.setData('/n', new Uint8Array(1))
-        longest.ms = Math.max(longest.ms, performance.now() - begun)
-      }
-      console.log(`      the longest write took ${Math.round(longest.ms)} ms`)
-      assert.ok(longest.ms < blockedMs / 2, `${longest.ms}`)
-      assert.equal(await said, 'true')
-      assert.deepEqual([one.member.leader?.name, one.member.epoch, await waiting], ['m0', epoch, undefined])
-      await Promise.all(others.map((coord) => coord.close()))
-    } finally {
-      child.kill('SIGKILL')
+    await using children = new Children()
+    const child = children.add(started(optionsOf(0), block))
+    const others = await Promise.all([1, 2].map((index) => joinEnsemble(optionsOf(index))))
+    const [one, two] = others as [(typeof others)[0], (typeof others)[0]]
+    assert.equal(await line(child), 'locked')
+    await one.transferLeadership('m0')
+    while (one.member.leader?.name !== 'm0') await sleep(20)
+    const { epoch } = one.member
+    const waiting = two.tryLock('/lock')
+    const said = line(child)
+    child.stdin?.write('block\n')
+    const [since, longest] = [performance.now(), { ms: 0 }]
+    await one.create('/n')
+    while (performance.now() - since < blockedMs) {
+      const begun = performance.now()
+      await one.setData('/n', new Uint8Array(1))
+      longest.ms = Math.max(longest.ms, performance.now() - begun)
     }
+    console.log(`      the longest write took ${Math.round(longest.ms)} ms`)
+    assert.ok(longest.ms < blockedMs / 2, `${longest.ms}`)
+    assert.equal(await said, 'true')
+    assert.deepEqual([one.member.leader?.name, one.member.epoch, await waiting], ['m0', epoch, undefined])
+    await Promise.all(others.map((coord) => coord.close()))
   })
 
   it('has the same API: state, events, sessions, snapshots, diagnostics and a store in files', async () => {
@@ -143,21 +141,17 @@ describe('a member in a thread', function () {
         return ['ann']
       } }] }`,
     )
-    const coord = await joinEnsemble({ thread: pathToFileURL(module) })
-    try {
-      await coord.addAuth('plain', 'secret')
-      assert.deepEqual(
-        (await coord.whoAmI()).map(({ id }) => id),
-        ['ann'],
-      )
-      const lock = await coord.lock('/lock')
-      await Promise.allSettled([coord.addAuth('plain', 'end'), once(lock.signal, 'abort')])
-      while (coord.state !== 'closed') await once(coord, 'state')
-      assert.equal(lock.held, false)
-      assert.match(coord.explain().failure ?? '', /thread of the member has ended: exit code 7/)
-      await assert.rejects(coord.create('/a'), { code: 'COORD_CLOSED' })
-    } finally {
-      await coord.close()
-    }
+    await using coord = await joinEnsemble({ thread: pathToFileURL(module) })
+    await coord.addAuth('plain', 'secret')
+    assert.deepEqual(
+      (await coord.whoAmI()).map(({ id }) => id),
+      ['ann'],
+    )
+    const lock = await coord.lock('/lock')
+    await Promise.allSettled([coord.addAuth('plain', 'end'), once(lock.signal, 'abort')])
+    while (coord.state !== 'closed') await once(coord, 'state')
+    assert.equal(lock.held, false)
+    assert.match(coord.explain().failure ?? '', /thread of the member has ended: exit code 7/)
+    await assert.rejects(coord.create('/a'), { code: 'COORD_CLOSED' })
   })
 })

@@ -2,24 +2,18 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { run } from '../../adapters/cli/run.ts'
+import type { Said } from '../adapters/run-cli.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { built } from '../bundle.ts'
+import { ask } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
+import { folderFor } from '../temp-folder.ts'
 
 const app = await built('test/slow/operated-app.ts')
 
-interface Output {
-  readonly code: number
-  readonly out: string
-  readonly error: string
-}
-
 describe('an operator at 3 a.m.', () => {
   const processes: ChildProcess[] = []
-  const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-operator-'))
+
   let environment: NodeJS.ProcessEnv = {}
 
   before(async function () {
@@ -38,32 +32,20 @@ describe('an operator at 3 a.m.', () => {
 
   after(() => {
     for (const child of processes) child.kill('SIGKILL')
-    rmSync(folder, { recursive: true, force: true })
   })
+  const folder = folderFor('all')
 
-  async function cli(...words: readonly string[]): Promise<Output> {
-    const texts = { out: '', error: '' }
-    const code = await run(words, environment, {
-      out: (text) => (texts.out += text),
-      error: (text) => (texts.error += text),
-      isTerminal: true,
-    })
-    return { code, ...texts }
-  }
+  const cli = (...words: readonly string[]): Promise<Said> => runCli(words, environment)
 
   /** Sends a process a command, and waits until it is done. */
-  async function tell(index: number, what: string): Promise<void> {
-    const child = processes[index] as ChildProcess
-    child.send(what)
-    await once(child, 'message')
-  }
+  const tell = (index: number, what: string): Promise<void> => ask(processes[index] as ChildProcess, what)
 
   async function eventually(look: () => Promise<boolean>): Promise<void> {
     while (!(await look())) await new Promise((resolve) => setTimeout(resolve, 100))
   }
 
   async function saved(): Promise<string> {
-    const file = join(folder, 'tree')
+    const file = folder.at('tree')
     assert.equal((await cli('snapshot', file)).code, 0)
     return file
   }

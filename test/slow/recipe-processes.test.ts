@@ -1,9 +1,9 @@
 /** A lock between real processes. One holder is stopped, and another blocks its event loop. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../bundle.ts'
+import { stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Contending, Term } from '../process/contender.ts'
 
@@ -51,9 +51,7 @@ describe('eight processes that contend for a lock', () => {
       assert.equal(third(stopped)?.lost, true)
       assert.equal(third(hung)?.lost, true)
     } finally {
-      const exits = children.filter(({ exitCode }) => exitCode === null).map((child) => once(child, 'exit'))
-      for (const child of children) child.kill('SIGKILL')
-      await Promise.all(exits)
+      await Promise.all(children.map((child) => stop(child)))
     }
     terms.sort((one, other) => one.from - other.from)
     for (const [index, term] of terms.entries()) {

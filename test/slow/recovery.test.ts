@@ -5,17 +5,14 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { run } from '../../adapters/cli/run.ts'
+import type { Said } from '../adapters/run-cli.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { built } from '../bundle.ts'
+import { ask, kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 
 const app = await built('test/slow/recovered-app.ts')
 const names = ['orders-1', 'orders-2', 'orders-3']
-
-interface Output {
-  readonly code: number
-  readonly text: string
-}
 
 class Host {
   readonly folder = mkdtempSync(join(tmpdir(), 'embedded-coord-recovery-'))
@@ -42,27 +39,16 @@ class Host {
   async kill(name: string, losesDisk = false): Promise<void> {
     const child = this.#processes.get(name)
     this.#processes.delete(name)
-    if (child !== undefined) {
-      const exit = once(child, 'exit')
-      child.kill('SIGKILL')
-      await exit
-    }
+    if (child !== undefined) await kill(child)
     if (losesDisk) rmSync(join(this.folder, name), { recursive: true, force: true })
   }
 
   async diverge(name: string): Promise<void> {
-    const child = this.#processes.get(name) as ChildProcess
-    child.send('diverge')
-    await once(child, 'message')
+    await ask(this.#processes.get(name) as ChildProcess, 'diverge')
   }
 
-  async cli(...words: readonly string[]): Promise<Output> {
-    let text = ''
-    const add = (more: string): void => {
-      text += more
-    }
-    const code = await run(words, this.#environment, { out: add, error: add, isTerminal: true })
-    return { code, text }
+  cli(...words: readonly string[]): Promise<Said> {
+    return runCli(words, this.#environment)
   }
 
   /** Repeats a command until its output matches. */

@@ -3,18 +3,17 @@
  * lock only when the first one knows that it is lost.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { type ChildProcess, execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { joinEnsemble } from '../../lib/index.ts'
 import { built } from '../bundle.ts'
+import { now, Programs } from '../children.ts'
+import type { Folder } from '../temp-folder.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 const current = await built('lib/index.ts')
 const sessionTimeoutMs = 2000
-
-/** All processes have this clock. */
-const now = 'Number(process.hrtime.bigint() / 1_000_000n)'
 
 const programs = {
   host: '',
@@ -35,13 +34,17 @@ const programs = {
     })`,
 }
 
-class Shared {
-  readonly top: string = mkdtempSync(join(tmpdir(), 'replaced-'))
-  readonly share: string = join(this.top, 'coord')
-  readonly #children: ChildProcess[] = []
-  readonly #texts = new Map<ChildProcess, string>()
+class Shared extends Programs {
+  readonly top: string
+  readonly share: string
 
-  async start(
+  constructor({ path }: Folder) {
+    super()
+    this.top = path
+    this.share = join(path, 'coord')
+  }
+
+  start(
     role: keyof typeof programs,
     share: string = this.share,
     before: readonly string[] = [],
@@ -50,30 +53,8 @@ class Shared {
     const program = `
       import { joinEnsemble } from ${JSON.stringify(current)}
       const coord = await joinEnsemble(${options})
-      ${programs[role]}
-      console.log('ready')`
-    const [command, ...rest] = [...before, process.execPath, '--input-type=module', '--eval', program]
-    const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'ignore'] })
-    this.#children.push(child)
-    child.stdout.on('data', (data: Buffer) =>
-      this.#texts.set(child, `${this.#texts.get(child) ?? ''}${data.toString()}`),
-    )
-    await this.said(child, /ready/)
-    return child
-  }
-
-  /** The number that a process says. */
-  async said(child: ChildProcess, what: RegExp): Promise<number> {
-    for (;;) {
-      const found = what.exec(this.#texts.get(child) ?? '')
-      if (found !== null) return Number(found[1])
-      await new Promise((resolve) => setTimeout(resolve, 5))
-    }
-  }
-
-  end(): void {
-    for (const child of this.#children) child.kill('SIGKILL')
-    rmSync(this.top, { recursive: true, force: true })
+      ${programs[role]}`
+    return this.run(program, before)
   }
 }
 
@@ -122,55 +103,49 @@ describe('a shared directory that is replaced under a holder', () => {
 
   it('its path is a link, which a deploy switches to another directory and back', async function () {
     this.timeout(120_000)
-    const shared = new Shared()
+    using top = new TempFolder()
+    await using shared = new Shared(top)
     const link = join(shared.top, 'current')
     const switchTo = (release: string): void => {
       symlinkSync(release, `${link}-next`)
       renameSync(`${link}-next`, link)
     }
     const share = join(link, 'coord')
-    try {
-      for (const release of ['first', 'second']) mkdirSync(join(shared.top, release))
-      switchTo('first')
-      await shared.start('host', share)
-      // Something is still held by the first directory when the processes return to it.
-      await shared.start('other', share)
-      switchTo('second')
-      const next = await shared.start('next', share)
-      const holder = await shared.start('holder', share)
-      holder.kill('SIGUSR2')
-      switchTo('first')
-      next.kill('SIGUSR2')
-      const [until, got] = await Promise.all([shared.said(holder, /until (\d+)/), shared.said(next, /got (\d+)/)])
-      assert.ok(until <= got, `two processes held the lock for ${until - got} ms`)
-    } finally {
-      shared.end()
-    }
+    for (const release of ['first', 'second']) mkdirSync(join(shared.top, release))
+    switchTo('first')
+    await shared.start('host', share)
+    // Something is still held by the first directory when the processes return to it.
+    await shared.start('other', share)
+    switchTo('second')
+    const next = await shared.start('next', share)
+    const holder = await shared.start('holder', share)
+    holder.kill('SIGUSR2')
+    switchTo('first')
+    next.kill('SIGUSR2')
+    const [until, got] = await Promise.all([shared.said(holder, /until (\d+)/), shared.said(next, /got (\d+)/)])
+    assert.ok(until <= got, `two processes held the lock for ${until - got} ms`)
   })
 
   for (const { title, alias = false, before = [], replace } of situations) {
     it(title, async function () {
       if (before.length > 0 && spawnSync('unshare', ['-m', '-n', 'true']).status !== 0) this.skip()
       this.timeout(120_000)
-      const shared = new Shared()
-      try {
-        await (await joinEnsemble({ share: shared.share })).close()
-        cpSync(join(shared.share, 'store'), join(shared.top, 'backup'), { recursive: true })
-        const link = join(shared.top, 'alias')
-        symlinkSync(shared.share, link)
-        const host = await shared.start('host')
-        const [holder, next] = await Promise.all([
-          shared.start('holder'),
-          shared.start('next', alias ? link : shared.share, before),
-        ])
-        holder.kill('SIGUSR2')
-        replace(shared, host)
-        next.kill('SIGUSR2')
-        const [until, got] = await Promise.all([shared.said(holder, /until (\d+)/), shared.said(next, /got (\d+)/)])
-        assert.ok(until <= got, `two processes held the lock for ${until - got} ms`)
-      } finally {
-        shared.end()
-      }
+      using top = new TempFolder()
+      await using shared = new Shared(top)
+      await (await joinEnsemble({ share: shared.share })).close()
+      cpSync(join(shared.share, 'store'), join(shared.top, 'backup'), { recursive: true })
+      const link = join(shared.top, 'alias')
+      symlinkSync(shared.share, link)
+      const host = await shared.start('host')
+      const [holder, next] = await Promise.all([
+        shared.start('holder'),
+        shared.start('next', alias ? link : shared.share, before),
+      ])
+      holder.kill('SIGUSR2')
+      replace(shared, host)
+      next.kill('SIGUSR2')
+      const [until, got] = await Promise.all([shared.said(holder, /until (\d+)/), shared.said(next, /got (\d+)/)])
+      assert.ok(until <= got, `two processes held the lock for ${until - got} ms`)
     })
   }
 })

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { built } from '../bundle.ts'
+import { ask, Children, kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 import type { AppTask } from './returning-app.ts'
@@ -14,56 +14,40 @@ const script = await built('test/slow/returning-app.ts')
 const count = Number(process.env['CLIENTS'] ?? 500)
 const perProcess = 2500
 
-async function ask(child: ChildProcess, question: AppTask | 'go'): Promise<Record<string, number>> {
-  const answer = once(child, 'message')
-  child.send(question)
-  return (await answer)[0]
-}
-
-async function start(task: AppTask): Promise<ChildProcess> {
-  const child = fork(script, { execArgv: [], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-  await ask(child, task)
-  return child
-}
-
-async function end(child: ChildProcess): Promise<void> {
-  const ended = once(child, 'exit')
-  child.kill('SIGKILL')
-  await ended
-}
-
 describe(`${count} clients of a member that restarts`, () => {
   for (const [name, loginMs] of Object.entries({ 'are let in at once': 0, 'are checked for 150 ms each': 150 }))
     it(`are all served again, with their sessions, if they ${name}`, async () => {
       const [port] = (await freePorts(1)) as [number]
       using dir = new TempFolder()
+      await using children = new Children()
+      const start = async (task: AppTask): Promise<ChildProcess> => {
+        const child = children.add(fork(script, { execArgv: [], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] }))
+        await ask(child, task)
+        return child
+      }
       const serving = { role: 'member', dir: dir.path, port, loginMs } as const
       let member = await start(serving)
       const processes: ChildProcess[] = []
-      try {
-        for (let first = 0; first < count; first += perProcess) {
-          const names = Array.from(
-            { length: Math.min(perProcess, count - first) },
-            (_, index) => `client-${first + index}`,
-          )
-          processes.push(await start({ role: 'clients', address: `ws://127.0.0.1:${port}`, names }))
-        }
-        // They notice it together, and use no time of this machine before.
-        for (const one of processes) one.kill('SIGSTOP')
-        await end(member)
-        member = await start(serving)
-        const begun = performance.now()
-        for (const one of processes) one.kill('SIGCONT')
-        const answers = await Promise.all(processes.map((one) => ask(one, 'go')))
-        const seconds = Math.round((performance.now() - begun) / 1000)
-        const { logins = 0, sessions, cpuMs = 0 } = await ask(member, 'go')
-        const each = `${(cpuMs / count).toFixed(1)} ms of the member's CPU time for each`
-        console.log(`      ${seconds} s after the restart, all are served; ${logins} logins, ${each}`)
-        assert.deepEqual([sessions, ...answers], [count, ...answers.map(() => ({ lost: 0 }))])
-        // A few may have been cut off while they were checked.
-        assert.ok(logins >= count && logins < 1.5 * count, `${logins} logins`)
-      } finally {
-        for (const one of [member, ...processes]) await end(one)
+      for (let first = 0; first < count; first += perProcess) {
+        const names = Array.from(
+          { length: Math.min(perProcess, count - first) },
+          (_, index) => `client-${first + index}`,
+        )
+        processes.push(await start({ role: 'clients', address: `ws://127.0.0.1:${port}`, names }))
       }
+      // They notice it together, and use no time of this machine before.
+      for (const one of processes) one.kill('SIGSTOP')
+      await kill(member)
+      member = await start(serving)
+      const begun = performance.now()
+      for (const one of processes) one.kill('SIGCONT')
+      const answers = await Promise.all(processes.map((one) => ask(one, 'go')))
+      const seconds = Math.round((performance.now() - begun) / 1000)
+      const { logins = 0, sessions, cpuMs = 0 } = await ask<Record<string, number>>(member, 'go')
+      const each = `${(cpuMs / count).toFixed(1)} ms of the member's CPU time for each`
+      console.log(`      ${seconds} s after the restart, all are served; ${logins} logins, ${each}`)
+      assert.deepEqual([sessions, ...answers], [count, ...answers.map(() => ({ lost: 0 }))])
+      // A few may have been cut off while they were checked.
+      assert.ok(logins >= count && logins < 1.5 * count, `${logins} logins`)
     }).timeout(3_600_000)
 })

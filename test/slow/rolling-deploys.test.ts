@@ -13,20 +13,16 @@ const paceMs = rounds(0) > 5 ? 10 : 0
 const seed = Number(process.env['SEED'] ?? 1)
 
 async function withFleet(size: number, run: (fleet: Fleet) => Promise<void>): Promise<void> {
-  const fleet = new Fleet('none', size)
-  try {
-    await fleet.start()
-    await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
-    await fleet.progress(20)
-    await run(fleet)
-    await fleet.leader()
-    await fleet.check()
-    console.log(
-      `      ${fleet.acknowledged.size} acknowledged writes, none lost; ${fleet.leaderChanges} changes of the leader; the longest gap between two writes ${Math.round(fleet.longestGapMs)} ms`,
-    )
-  } finally {
-    await fleet.dispose()
-  }
+  await using fleet = new Fleet('none', size)
+  await fleet.start()
+  await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
+  await fleet.progress(20)
+  await run(fleet)
+  await fleet.leader()
+  await fleet.check()
+  console.log(
+    `      ${fleet.acknowledged.size} acknowledged writes, none lost; ${fleet.leaderChanges} changes of the leader; the longest gap between two writes ${Math.round(fleet.longestGapMs)} ms`,
+  )
 }
 
 describe('a rolling deploy of members in memory', () => {

@@ -1,9 +1,9 @@
 /** A schedule on real processes, whose leader is killed repeatedly around the times of firings. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../bundle.ts'
+import { kill, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Began, Scheduling } from '../process/scheduling.ts'
 
@@ -47,9 +47,7 @@ describe('three processes that schedule a job', () => {
         const leader = names.indexOf((began.at(-1) as Began).name)
         // Somewhere between two firings.
         await sleep((kills * 7) % everyMs)
-        const child = children[leader] as ChildProcess
-        child.kill('SIGKILL')
-        await once(child, 'exit')
+        await kill(children[leader] as ChildProcess)
         kills += 1
         const after = began.length
         await until(() => began.length > after)
@@ -58,11 +56,7 @@ describe('three processes that schedule a job', () => {
         await until(() => joined.size === names.length)
       }
     } finally {
-      const exits = children
-        .filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null)
-        .map((child) => once(child, 'exit'))
-      for (const child of children) child.kill('SIGKILL')
-      await Promise.all(exits)
+      await Promise.all(children.map((child) => stop(child)))
     }
     const times = began.map(({ scheduledAt }) => scheduledAt).sort((one, other) => one - other)
     assert.equal(new Set(times).size, times.length, 'a firing began twice')

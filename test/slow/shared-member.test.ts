@@ -10,9 +10,10 @@ import { type Coord, type JoinOptions, joinEnsemble } from 'embedded-coord'
 import { exits } from '../../adapters/cli/exits.ts'
 import { run } from '../../adapters/cli/run.ts'
 import { Bundle } from '../bundle.ts'
+import { kill } from '../children.ts'
 import { copyInUse } from '../copy-in-use.ts'
 import { freePorts } from '../free-ports.ts'
-import { kill, started } from '../process/sharer.ts'
+import { started } from '../process/sharer.ts'
 import type { Line } from '../process/sharing.ts'
 import { installed } from '../released/build.ts'
 import { folderFor, TempFolder } from '../temp-folder.ts'
@@ -126,8 +127,7 @@ describe('eight workers that share a member', function () {
       }
       await sleep(500)
     } finally {
-      primary.kill('SIGTERM')
-      await once(primary, 'exit')
+      await kill(primary, 'SIGTERM')
     }
     const all = [...lines.read()].sort((one, other) => one.at - other.at)
     assert.deepEqual(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { outputOf } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 
@@ -19,8 +20,7 @@ describe('examples/shop', function () {
     const [port] = (await freePorts(1)) as [number]
     const env = { ...process.env, SHOP_DIR: folder.path, SHOP_REPORT: '* * * * * *', PORT: `${port}` }
     const first = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts'], { env, detached: true })
-    let output = ''
-    for (const stream of [first.stdout, first.stderr]) stream.on('data', (part) => (output += part))
+    const output = outputOf(first)
 
     const began = Date.now()
     /** Ends before mocha does, so that a failure says what did not happen. */
@@ -82,7 +82,7 @@ describe('examples/shop', function () {
       await until('the end of all processes', () => ![...started].some(isAlive))
     } catch (error) {
       const state = ['status', 'processes', 'jobs'].map((command) => operate(folder.at('coord'), command))
-      throw new Error([String(error), ...state, output].join('\n'), { cause: error })
+      throw new Error([String(error), ...state, output()].join('\n'), { cause: error })
     } finally {
       // All processes of the shop are in this group, also those that it has just started.
       if (isAlive(-(first.pid as number))) process.kill(-(first.pid as number), 'SIGKILL')

@@ -3,10 +3,10 @@
  * knows that it is lost. The next process may have another shape, and the one before may be of an earlier release.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import type { ChildProcess } from 'node:child_process'
 import { join } from 'node:path'
 import { built } from '../bundle.ts'
+import { kill, now, Programs } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { installed } from '../released/build.ts'
 
@@ -31,8 +31,6 @@ const earlier = (): Library => {
 }
 
 const sessionTimeoutMs = 3000
-/** All processes have this clock. */
-const now = 'Number(process.hrtime.bigint() / 1_000_000n)'
 
 /** Says when it last had the lock. `stuck`: its event loop is blocked meanwhile, as if its network had failed. */
 const holding = (stuck: boolean): string => `
@@ -52,22 +50,7 @@ interface Service {
   readonly more?: string
 }
 
-class Host {
-  readonly #children: ChildProcess[] = []
-  readonly #texts = new Map<ChildProcess, string>()
-
-  async run(program: string): Promise<ChildProcess> {
-    const child = spawn(process.execPath, ['--input-type=module', '--eval', `${program}\nconsole.log('ready')`], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-    })
-    this.#children.push(child)
-    child.stdout.on('data', (data: Buffer) =>
-      this.#texts.set(child, `${this.#texts.get(child) ?? ''}${data.toString()}`),
-    )
-    await this.said(child, /ready/)
-    return child
-  }
-
+class Host extends Programs {
   serve(port: number, { library = () => current, serving = {}, more = '' }: Service): Promise<ChildProcess> {
     const { main, clients } = library()
     return this.run(`
@@ -79,19 +62,6 @@ class Host {
       await new Promise((resolve) => server.listen(${port}, '127.0.0.1', resolve))
       await serveClients(coord, { server, ...${JSON.stringify(serving)} })
       ${more}`)
-  }
-
-  /** The number that a process says. */
-  async said(child: ChildProcess, what: RegExp): Promise<number> {
-    for (;;) {
-      const found = what.exec(this.#texts.get(child) ?? '')
-      if (found !== null) return Number(found[1])
-      await new Promise((resolve) => setTimeout(resolve, 5))
-    }
-  }
-
-  [Symbol.dispose](): void {
-    for (const child of this.#children) child.kill('SIGKILL')
   }
 }
 
@@ -110,15 +80,14 @@ describe('the next process at a port', () => {
       this.timeout(120_000)
       const [port = 0] = await freePorts(1)
       const [before, after] = change.library === undefined ? [{}, change] : [change, {}]
-      using host = new Host()
+      await using host = new Host()
       const service = await host.serve(port, before)
       const client = await host.run(`
         import { connect } from ${JSON.stringify(current.client)}
         const coord = await connect('ws://127.0.0.1:${port}/coord', { sessionTimeoutMs: ${sessionTimeoutMs} })
         ${holding(true)}`)
       client.kill('SIGUSR2')
-      service.kill('SIGKILL')
-      await once(service, 'exit')
+      await kill(service)
       const next = await host.serve(port, { ...after, more: taking })
       const [until, got] = await Promise.all([host.said(client, /until (\d+)/), host.said(next, /got (\d+)/)])
       assert.ok(until > 0 && until <= got, `two processes held the lock for ${until - got} ms`)
@@ -129,7 +98,7 @@ describe('the next process at a port', () => {
     it(`waits for one that has closed its server and works on${library === earlier ? ', of release d6cd491b' : ''}`, async function () {
       this.timeout(120_000)
       const [port = 0] = await freePorts(1)
-      using host = new Host()
+      await using host = new Host()
       const { client } = current
       const service = await host.serve(port, {
         library,

@@ -4,7 +4,6 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
-import { joinEnsemble } from '../../lib/index.ts'
 import { built } from '../bundle.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Report } from '../released/member.ts'
@@ -98,23 +97,19 @@ describe('an upgrade under load', () => {
     const own = all.flatMap(({ reports }) => reports.flatMap(({ own }) => own ?? []))
     // Two of the stores are a quorum: they have all acknowledged writes.
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
-    const [coord, other] = await Promise.all(
+    const [coord] = await Promise.all(
       [1, 2].map(async (index) => {
         const name = `member-${index + 1}`
         const storage = new FileStorage(join(folder, name))
-        return joinEnsemble({ name, listen: { port: ports[index] as number }, peers, storage })
+        return world.join({ name, listen: { port: ports[index] as number }, peers, storage })
       }),
     )
-    try {
-      await coord?.sync()
-      const { children = [] } = (await coord?.getChildren('/own')) ?? {}
-      const found = new Set(children.map((name) => `/own/${name}`))
-      assert.deepEqual(
-        own.filter((path) => !found.has(path)),
-        [],
-      )
-    } finally {
-      await Promise.all([coord?.close(), other?.close()])
-    }
+    await coord?.sync()
+    const { children = [] } = (await coord?.getChildren('/own')) ?? {}
+    const found = new Set(children.map((name) => `/own/${name}`))
+    assert.deepEqual(
+      own.filter((path) => !found.has(path)),
+      [],
+    )
   }).timeout(300_000)
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { outputOf } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { TempFolder } from '../temp-folder.ts'
 
@@ -17,12 +18,11 @@ describe('examples/workers', function () {
     const [PORT] = await freePorts(1)
     const env = { ...process.env, COORD_DIR: folder.at('coord'), PORT: `${PORT}` }
     const server = spawn(process.execPath, ['--import', 'tsx', 'examples/workers/server.ts'], { env })
-    let output = ''
-    for (const stream of [server.stdout, server.stderr]) stream.on('data', (part) => (output += part))
-    const said = (text: string): number => output.split(text).length - 1
+    const output = outputOf(server)
+    const said = (text: string): number => output().split(text).length - 1
     try {
       while (said('listens') < 4 || said('writes the report') < 1) {
-        assert.equal(server.exitCode, null, output)
+        assert.equal(server.exitCode, null, output())
         await sleep(50)
       }
       const visits = Array.from({ length: 12 }, async () => (await fetch(`http://127.0.0.1:${PORT}`)).text())

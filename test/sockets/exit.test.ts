@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { Bundle } from '../bundle.ts'
+import { isRunning, outputOf, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { portOf, rejectsWith, World } from './fixture.ts'
 
@@ -16,52 +17,44 @@ before(async () => {
 
 after(() => bundle[Symbol.dispose]())
 
-class Holder {
+class Holder implements AsyncDisposable {
   readonly #process
-  #output = ''
+  readonly #output
 
   constructor(...args: string[]) {
     this.#process = spawn(process.execPath, [bundle.programOf(source), ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
-    this.#process.stdout.on('data', (chunk: Buffer) => {
-      this.#output += String(chunk)
-    })
+    this.#output = outputOf(this.#process)
   }
 
   get isRunning(): boolean {
-    return this.#process.exitCode === null && this.#process.signalCode === null
+    return isRunning(this.#process)
   }
 
   /** Waits for its first line. */
   async line(): Promise<string> {
-    while (!this.#output.includes('\n')) {
+    while (!this.#output().includes('\n')) {
       await once(this.#process.stdout, 'data', { signal: AbortSignal.timeout(15_000) })
     }
-    return this.#output.trim()
+    return this.#output().trim()
   }
 
   /** Waits until it exits by itself; its output. */
   async ended(): Promise<string> {
     if (this.isRunning) await once(this.#process, 'exit', { signal: AbortSignal.timeout(15_000) })
     assert.equal(this.#process.exitCode, 0)
-    return this.#output.trim()
+    return this.#output().trim()
   }
 
-  async kill(): Promise<void> {
-    if (!this.isRunning) return
-    this.#process.kill('SIGKILL')
-    await once(this.#process, 'exit')
+  [Symbol.asyncDispose](): Promise<void> {
+    return stop(this.#process)
   }
 }
 
 async function withHolder(args: readonly string[], test: (holder: Holder) => Promise<void>): Promise<void> {
-  const holder = new Holder(...args)
-  try {
-    await test(holder)
-  } finally {
-    await holder.kill()
-  }
+  await using holder = new Holder(...args)
+  await test(holder)
 }
 
 describe('a process', () => {

@@ -1,9 +1,9 @@
 /** Members of two releases: neighbours are one ensemble, and say their versions. Others refuse each other, and go on with each other's stores. */
 import assert from 'node:assert/strict'
-import { run } from '../../adapters/cli/run.ts'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { version } from '../../lib/base/version.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { freePorts } from '../free-ports.ts'
 import { released } from '../released/build.ts'
 import { founders, until, World } from './fixture.ts'
@@ -23,11 +23,9 @@ describe('the versions of members', () => {
         const seen = (): unknown[] => names.map((name) => member.members.find((one) => one.name === name)?.version)
         await until('all versions are known', () => `${seen().join()}` === expected.join())
       }
-      const texts: string[] = []
-      const streams = { out: (text: string) => texts.push(text), error: (text: string) => texts.push(text) }
-      const peers = coords[0]?.member.address ?? ''
-      assert.equal(await run(['status', '--json', '--peers', peers], {}, streams), 0, texts.join(''))
-      const { members } = JSON.parse(texts.join('')) as { members: { name: string; version?: string }[] }
+      const { code, text } = await runCli(['status', '--json', '--peers', coords[0]?.member.address ?? ''], {}, false)
+      assert.equal(code, 0, text)
+      const { members } = JSON.parse(text) as { members: { name: string; version?: string }[] }
       assert.deepEqual(
         new Map(members.map((one) => [one.name, one.version])),
         new Map(names.map((name, index) => [name, expected[index]])),

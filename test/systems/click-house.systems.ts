@@ -1,6 +1,6 @@
 /** ClickHouse's replicated tables on our members, beside ZooKeeper, and on their way from one to the other and back. */
 import assert from 'node:assert/strict'
-import { run } from '../../adapters/cli/run.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { ClickHouse, hasClickHouse } from './click-house.ts'
 import { Coordination, coordinations, longestPause } from './coordination.ts'
 
@@ -60,10 +60,9 @@ describe('ClickHouse with two replicas', function () {
     await inserted(replicas, 0, 30)
 
     const move = async (command: 'import' | 'export', target: Coordination): Promise<void> => {
-      let text = ''
       const words = [command, `zk://${zooKeeper.addresses}/clickhouse`, '--delete', '--verify']
-      const streams = { out: (out: string) => (text += out), error: (error: string) => (text += error) }
-      assert.equal(await run(words, { COORD_PEERS: members.peers }, streams), 0, text)
+      const { code, text } = await runCli(words, { COORD_PEERS: members.peers }, false)
+      assert.equal(code, 0, text)
       // One after the other: the tables of the other one can be read all the time.
       const rows = await one.query(summary)
       for (const [index, replica] of replicas.entries()) {

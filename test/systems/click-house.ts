@@ -1,10 +1,10 @@
 /** ClickHouse servers for tests: Debian's package, on loopback, in a temporary folder. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 
 const server = '/usr/sbin/clickhouse-server'
@@ -78,10 +78,7 @@ export class ClickHouse implements AsyncDisposable {
   async stop(): Promise<void> {
     const running = this.#process
     this.#process = undefined
-    if (running === undefined || running.exitCode !== null || running.signalCode !== null) return
-    const exited = once(running, 'exit')
-    running.kill('SIGTERM')
-    await exited
+    await stop(running, 'SIGTERM')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { run } from '../../adapters/cli/run.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { Coordination } from './coordination.ts'
 
 const jars = ['curator-recipes', 'curator-framework', 'curator-client', 'zookeeper', 'guava', 'slf4j-api']
@@ -27,10 +27,9 @@ describe('a queue of Curator', function () {
       taken.push(...stdout.trim().split('\n').map(Number))
     }
     const copy = async (command: 'import' | 'export'): Promise<void> => {
-      let text = ''
-      const streams = { out: (out: string) => (text += out), error: (error: string) => (text += error) }
       const words = [command, `zk://${zooKeeper.addresses}/queues`, '--delete', '--verify']
-      assert.equal(await run(words, { COORD_PEERS: members.peers }, streams), 0, text)
+      const { code, text } = await runCli(words, { COORD_PEERS: members.peers }, false)
+      assert.equal(code, 0, text)
     }
     await use(zooKeeper, 0, 30, 25)
     await copy('import')

@@ -1,12 +1,12 @@
 /** PostgreSQL servers under Patroni: Debian's packages, on loopback, in a temporary folder, as the user postgres. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { chmodSync, chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { kill } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 
 const binaries = '/usr/lib/postgresql/15/bin'
@@ -106,9 +106,7 @@ export class PatroniNode implements AsyncDisposable {
     const running = this.#process
     this.#process = undefined
     if (running === undefined) return
-    const exited = running.exitCode === null ? once(running, 'exit') : undefined
-    running.kill('SIGKILL')
-    await exited
+    await stop(running)
     const pidFile = join(this.#folder, 'data', 'postmaster.pid')
     if (!existsSync(pidFile)) return
     try {

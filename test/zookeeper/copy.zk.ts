@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CopyCounts } from '../../adapters/cli/copy-tree.ts'
-import { run } from '../../adapters/cli/run.ts'
 import { connectZooKeeper } from '../../adapters/zookeeper/index.ts'
 import { type Client, type Coord, digestId, joinEnsemble } from '../../lib/index.ts'
+import type { Said } from '../adapters/run-cli.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { startZooKeeper, type ZooKeeperServer } from './server.ts'
 
 const secret = 'of the test'
@@ -32,13 +33,9 @@ describe('a tree of Apache ZooKeeper', function () {
     await server.stop()
   })
 
-  const command = async (...words: readonly string[]): Promise<{ code: number; out: string; error: string }> => {
-    const texts = { out: '', error: '' }
-    const known = { COORD_PEERS: coord.member.address, COORD_SECRET: secret }
-    const out = (text: string): unknown => (texts.out += text)
-    const code = await run(words, known, { out, error: (text) => (texts.error += text) })
-    return { code, ...texts }
-  }
+  const command = (...words: readonly string[]): Promise<Said> =>
+    runCli(words, { COORD_PEERS: coord.member.address, COORD_SECRET: secret }, false)
+
   const copied = async (...words: readonly string[]): Promise<Compared> => {
     const { code, out, error } = await command(...words, '--json')
     assert.equal(code, 0, error)

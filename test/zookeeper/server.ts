@@ -3,12 +3,12 @@
  * free port itself, so one is picked here, and another one if it was taken meanwhile.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 
 const jar = '/usr/share/java/zookeeper.jar'
@@ -107,18 +107,12 @@ function run(
 }
 
 function handleOf(child: ChildProcess, port: number, folder: string): ZooKeeperServer {
-  const kill = async (): Promise<void> => {
-    if (child.exitCode !== null || child.signalCode !== null) return
-    const exited = once(child, 'exit')
-    child.kill('SIGKILL')
-    await exited
-  }
   return {
     port,
     pid: child.pid ?? 0,
-    kill,
+    kill: () => stop(child),
     stop: async () => {
-      await kill()
+      await stop(child)
       rmSync(folder, { recursive: true, force: true })
     },
   }

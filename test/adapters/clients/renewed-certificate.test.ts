@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
+import { ask, Children } from '../../children.ts'
 import { TempFolder } from '../../temp-folder.ts'
 import { memberTls, renewedTls } from '../certificates.ts'
 
@@ -21,20 +22,16 @@ describe('a client whose server has another certificate than before', () => {
       serveClients(coord, { port, tls: { key, cert }, authenticate: () => ({ access: 'write' }) })
     const first = await serve(0, memberTls)
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: trusted }
-    const child = fork(program, [first.address], { env, execArgv: ['--import', 'tsx'] })
-    try {
-      const [before] = await once(child, 'message')
-      assert.equal(before.held, true)
-      const port = Number(new URL(first.address).port)
-      await first.close()
-      await using _second = await serve(port, renewedTls)
-      const states: string[] = []
-      while (states.at(-1) !== 'connected') states.push((await once(child, 'message'))[0].state)
-      child.send('tell')
-      assert.deepEqual((await once(child, 'message'))[0], before)
-      assert.deepEqual(states, ['suspended', 'connected'])
-    } finally {
-      child.kill('SIGKILL')
-    }
+    await using children = new Children()
+    const child = children.add(fork(program, [first.address], { env, execArgv: ['--import', 'tsx'] }))
+    const [before] = await once(child, 'message')
+    assert.equal(before.held, true)
+    const port = Number(new URL(first.address).port)
+    await first.close()
+    await using _second = await serve(port, renewedTls)
+    const states: string[] = []
+    while (states.at(-1) !== 'connected') states.push((await once(child, 'message'))[0].state)
+    assert.deepEqual(await ask(child, 'tell'), before)
+    assert.deepEqual(states, ['suspended', 'connected'])
   }).timeout(60_000)
 })
