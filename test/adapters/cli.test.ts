@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { chmodSync, chownSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { MemoryLevel } from 'memory-level'
 import type { EnsembleStatus } from '../../adapters/cli/commands/status.ts'
 import type { CopyCounts } from '../../adapters/cli/copy-tree.ts'
@@ -14,6 +13,7 @@ import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import type { NodeView, SessionList } from '../../lib/operator/index.ts'
 import type { Storage } from '../../lib/ports/index.ts'
 import { freePorts } from '../free-ports.ts'
+import { listenOn } from '../loopback.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { memberTls } from './certificates.ts'
 import type { Said } from './run-cli.ts'
@@ -371,8 +371,7 @@ describe('embedded-coord', () => {
   it('says that members of version 0.1.0 answer no operators', async () => {
     // Members' answer to other subprotocols.
     const old = createServer().on('upgrade', (_request, socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
-    await new Promise<void>((resolve) => old.listen(0, '127.0.0.1', resolve))
-    const { port } = old.address() as AddressInfo
+    const port = await listenOn(old)
     const { code, error } = await cli(['status'], { COORD_PEERS: `ws://127.0.0.1:${port}` })
     assert.deepEqual([code, /version 0\.1\.0/.test(error)], [2, true])
     old.close()

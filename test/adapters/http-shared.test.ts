@@ -30,9 +30,7 @@ import { isFromPage, isOwnPage, mayBeLocal, namesLoopback } from '../../adapters
 import { Arrivals } from '../../lib/base/arrivals.ts'
 import { placeOfServer } from '../../lib/base/place.ts'
 import { SystemRegisters } from '../../lib/runtime/machine/system-registers.ts'
-
-const listening = (server: Server): Promise<number> =>
-  new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port)))
+import { listenOn, portOf } from '../loopback.ts'
 
 /** A proxy on this host that says nothing of its visitors, as nginx does by default. */
 async function proxyTo(port: number): Promise<Server> {
@@ -56,7 +54,7 @@ async function proxyTo(port: number): Promise<Server> {
       .on('response', ({ statusCode }) => socket.end(`HTTP/1.1 ${statusCode} Refused\r\nContent-Length: 0\r\n\r\n`))
       .end()
   })
-  await listening(proxy)
+  await listenOn(proxy)
   return proxy
 }
 
@@ -68,11 +66,11 @@ async function proxied(
   await using coord = await joinEnsemble({ valueEncoding: 'json' })
   const server = createServer()
   await using served = await serveClients(coord, options(server))
-  if (!server.listening) await listening(server)
-  const own = new URL(served.address, `ws://127.0.0.1:${(server.address() as AddressInfo).port}`).href
+  if (!server.listening) await listenOn(server)
+  const own = new URL(served.address, `ws://127.0.0.1:${portOf(server)}`).href
   const proxy = await proxyTo(Number(new URL(own).port))
   try {
-    await act({ own, proxied: `ws://127.0.0.1:${(proxy.address() as AddressInfo).port}/coord` }, coord)
+    await act({ own, proxied: `ws://127.0.0.1:${portOf(proxy)}/coord` }, coord)
   } finally {
     for (const one of [proxy, server]) one.close().closeAllConnections()
   }
@@ -214,8 +212,8 @@ describe('a server on a Unix socket, as behind nginx', () => {
           .pipe(inner.on('error', () => {}))
           .pipe(visitor)
       })
-      await once(proxy.listen(0, '127.0.0.1'), 'listening')
-      await using client = await connect(`ws://127.0.0.1:${(proxy.address() as AddressInfo).port}/coord`)
+      await listenOn(proxy)
+      await using client = await connect(`ws://127.0.0.1:${portOf(proxy)}/coord`)
       proxy.close()
       await client.lock('/x')
       rmSync(join(folder, 'app.sock'))
@@ -273,7 +271,7 @@ describe('connections to a port that send nothing', () => {
   it('end soon', async () => {
     const server = createServer()
     const arrivals = new Arrivals(server, { max: 10, timeoutMs: 50 })
-    const socket = silent(await listening(server))
+    const socket = silent(await listenOn(server))
     await once(socket, 'close')
     while (arrivals.size > 0) await setTimeout(1)
     server.close()

@@ -11,7 +11,7 @@ import {
 } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { WebSocket, WebSocketServer } from 'ws'
+import { type ClientOptions, WebSocket, WebSocketServer } from 'ws'
 import {
   type TlsOptions,
   type WebSocketTransport,
@@ -21,6 +21,7 @@ import {
 import type { Connection, Listener, Transport, TransportLimits } from '../../lib/ports/index.ts'
 import { type TransportFixture, transportSuite } from '../../lib/suites/index.ts'
 import { freePorts } from '../free-ports.ts'
+import { listenOn, portOf } from '../loopback.ts'
 import { memberTls, strangerTls } from './certificates.ts'
 import { byCommonName, byDnsName, byHostName, byWildcard } from './named-certificates.ts'
 
@@ -117,53 +118,47 @@ function addressTests(): void {
 
   it('what is advertised is the listener’s address', async () => {
     const options = { listen: { port: 0 }, advertise: 'ws://Coord.example:7400' }
-    await withTransport(options, async (transport) => {
-      const listener = await transport.listen(() => {}, limits)
-      assert.equal(listener?.address, 'ws://coord.example:7400/embedded-coord')
-    })
+    await using transport = transportOf(options)
+    const listener = await transport.listen(() => {}, limits)
+    assert.equal(listener?.address, 'ws://coord.example:7400/embedded-coord')
   })
 
   it('bound to all addresses, the default is one that others can dial', async () => {
-    await withTransport({ listen: { port: 0, host: '0.0.0.0' } }, async (transport) => {
-      const listener = await transport.listen(() => {}, limits)
-      assert(listener !== undefined && !listener.address.includes('0.0.0.0'))
-      assert.match(listener.address, /^ws:\/\/[^/]+:\d+\/embedded-coord$/)
-    })
+    await using transport = transportOf({ listen: { port: 0, host: '0.0.0.0' } })
+    const listener = await transport.listen(() => {}, limits)
+    assert(listener !== undefined && !listener.address.includes('0.0.0.0'))
+    assert.match(listener.address, /^ws:\/\/[^/]+:\d+\/embedded-coord$/)
   })
 }
 
 function entranceTests(): void {
   it('no request with an Origin, whatever it says', async () => {
-    await withListener(async ({ address }, accepted) => {
-      for (const origin of ['https://evil.example', new URL(address).origin, 'null']) {
-        assert.equal(await statusOf(address, ['embedded-coord'], { origin }), 403)
-      }
-      assert.equal(accepted.length, 0)
-    })
+    await using listener = await listenerOf()
+    for (const origin of ['https://evil.example', new URL(listener.address).origin, 'null']) {
+      assert.equal(await statusOf(listener.address, ['embedded-coord'], { origin }), 403)
+    }
+    assert.equal(listener.accepted.length, 0)
   })
 
   it('nobody without the subprotocol', async () => {
-    await withListener(async ({ address }, accepted) => {
-      assert.equal(await statusOf(address, []), 400)
-      assert.equal(await statusOf(address, ['mqtt']), 400)
-      assert.equal(await statusOf(address, ['embedded-coord-2']), 400)
-      assert.equal(accepted.length, 0)
-    })
+    await using listener = await listenerOf()
+    assert.equal(await statusOf(listener.address, []), 400)
+    assert.equal(await statusOf(listener.address, ['mqtt']), 400)
+    assert.equal(await statusOf(listener.address, ['embedded-coord-2']), 400)
+    assert.equal(listener.accepted.length, 0)
   })
 
   it('nobody on another path', async () => {
-    await withListener(async ({ address }) => {
-      assert.equal(await statusOf(`${address}/x`, ['embedded-coord']), 404)
-      assert.equal(await statusOf(address.replace('/embedded-coord', '/'), ['embedded-coord']), 404)
-    })
+    await using listener = await listenerOf()
+    assert.equal(await statusOf(`${listener.address}/x`, ['embedded-coord']), 404)
+    assert.equal(await statusOf(listener.address.replace('/embedded-coord', '/'), ['embedded-coord']), 404)
   })
 
   it('a plain request learns what the port is', async () => {
-    await withListener(async ({ address }) => {
-      const { status, body } = await httpGet(address.replace('ws:', 'http:'))
-      assert.equal(status, 426)
-      assert.match(body, /embedded-coord/)
-    })
+    await using listener = await listenerOf()
+    const { status, body } = await httpGet(listener.address.replace('ws:', 'http:'))
+    assert.equal(status, 426)
+    assert.match(body, /embedded-coord/)
   })
 
   for (const [name, garbage] of [
@@ -177,177 +172,137 @@ function entranceTests(): void {
     ['headers without end', Buffer.from(`GET / HTTP/1.1\r\nX: ${'x'.repeat(100_000)}`)],
   ] as const) {
     it(`${name} closes the socket, and the listener goes on`, async () => {
-      await withListener(async (listener, accepted) => {
-        const socket = tcpConnect(listener)
-        socket.end(garbage)
-        await once(socket, 'close')
-        assert.equal(accepted.length, 0)
-        await withTransport({}, async (transport) => {
-          await transport.dial(listener.address, limits, never)
-        })
-      })
+      await using listener = await listenerOf()
+      const socket = tcpConnect(listener)
+      socket.end(garbage)
+      await once(socket, 'close')
+      assert.equal(listener.accepted.length, 0)
+      await dialOnce(listener.address)
     })
   }
 
   it('who connects and says nothing is closed in time', async () => {
-    await withListener(
-      async (listener) => {
-        const socket = tcpConnect(listener)
-        await once(socket, 'close')
-      },
-      { ...limits, dialTimeoutMs: 100 },
-    )
+    await using listener = await listenerOf({}, { ...limits, dialTimeoutMs: 100 })
+    await once(tcpConnect(listener), 'close')
   })
 
   it('garbage after the handshake closes the connection', async () => {
-    await withListener(async (listener, accepted) => {
-      const socket = tcpConnect(listener)
-      socket.write(
-        upgradeRequest({
-          'Sec-WebSocket-Protocol': 'embedded-coord',
-          'Sec-WebSocket-Key': 'AAAAAAAAAAAAAAAAAAAAAA==',
-        }),
-      )
-      await once(socket, 'data')
-      socket.write(Buffer.from([0xff, 0xff, 0xff, 0xff]))
-      await once(socket, 'close')
-      await until(() => accepted[0]?.reason !== undefined)
-      assert.match(accepted[0]?.reason ?? '', /RSV/)
-    })
+    await using listener = await listenerOf()
+    const socket = tcpConnect(listener)
+    socket.write(
+      upgradeRequest({
+        'Sec-WebSocket-Protocol': 'embedded-coord',
+        'Sec-WebSocket-Key': 'AAAAAAAAAAAAAAAAAAAAAA==',
+      }),
+    )
+    await once(socket, 'data')
+    socket.write(Buffer.from([0xff, 0xff, 0xff, 0xff]))
+    await once(socket, 'close')
+    assert.match(await reasonAt(listener), /RSV/)
   })
 
   it('no compression is agreed on', async () => {
-    await withListener(async ({ address }) => {
-      const client = new WebSocket(address, ['embedded-coord'], { perMessageDeflate: true })
-      await once(client, 'open')
-      assert.equal(client.extensions, '')
-      client.terminate()
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener, { perMessageDeflate: true })
+    assert.equal(client.extensions, '')
+    client.terminate()
   })
 }
 
 function connectionTests(): void {
   it('a text frame closes it', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.send('text')
-      client.send(Buffer.from('too late'))
-      const [code] = await once(client, 'close')
-      assert.equal(code, 1003)
-      await until(() => accepted[0]?.reason !== undefined)
-      assert.deepEqual(accepted[0]?.frames, [])
-      assert.equal(accepted[0]?.reason, 'the other side sent a text frame')
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.send('text')
+    client.send(Buffer.from('too late'))
+    const [code] = await once(client, 'close')
+    assert.equal(code, 1003)
+    await reasonAt(listener)
+    assert.deepEqual(listener.accepted[0]?.frames, [])
+    assert.equal(listener.accepted[0]?.reason, 'the other side sent a text frame')
   })
 
   it('an oversized frame closes it before it is read', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.send(new Uint8Array(limits.frameBytesMax + 1))
-      const [code] = await once(client, 'close')
-      assert.equal(code, 1009)
-      await until(() => accepted[0]?.reason !== undefined)
-      assert.match(accepted[0]?.reason ?? '', /Max payload size exceeded/)
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.send(new Uint8Array(limits.frameBytesMax + 1))
+    const [code] = await once(client, 'close')
+    assert.equal(code, 1009)
+    assert.match(await reasonAt(listener), /Max payload size exceeded/)
   })
 
   it('a frame in a thousand fragments closes it', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      for (let index = 0; index < 1_000; index += 1) client.send(new Uint8Array(1), { fin: false })
-      const [code] = await once(client, 'close')
-      assert.equal(code, 1008)
-      assert.deepEqual(accepted[0]?.frames, [])
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    for (let index = 0; index < 1_000; index += 1) client.send(new Uint8Array(1), { fin: false })
+    const [code] = await once(client, 'close')
+    assert.equal(code, 1008)
+    assert.deepEqual(listener.accepted[0]?.frames, [])
   })
 
   it('a broken socket is told as such', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.terminate()
-      await until(() => accepted[0]?.reason !== undefined)
-      assert.equal(accepted[0]?.reason, 'the connection broke')
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.terminate()
+    assert.equal(await reasonAt(listener), 'the connection broke')
   })
 
   it('the other side’s reason is told, without control characters', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.close(1000, 'no\u001b[31m more\n')
-      await until(() => accepted[0]?.reason !== undefined)
-      assert.equal(accepted[0]?.reason, 'closed by the other side: no [31m more ')
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.close(1000, 'no\u001b[31m more\n')
+    assert.equal(await reasonAt(listener), 'closed by the other side: no [31m more ')
   })
 
   it('a long reason is cut at a whole character', async () => {
-    await withListener(async ({ address }, accepted) => {
-      await withTransport({}, async (transport) => {
-        const connection = await transport.dial(address, limits, never)
-        connection.open({ frame() {}, closed() {} })
-        connection.close(`x${'é'.repeat(200)}`)
-        await until(() => accepted[0]?.reason !== undefined)
-      })
-      assert.equal(accepted[0]?.reason, `closed by the other side: x${'é'.repeat(61)}`)
-    })
+    await using listener = await listenerOf()
+    await using transport = transportOf()
+    const connection = await transport.dial(listener.address, limits, never)
+    connection.open(silent)
+    connection.close(`x${'é'.repeat(200)}`)
+    assert.equal(await reasonAt(listener), `closed by the other side: x${'é'.repeat(61)}`)
   })
 
   it('a side that does not take leave is not waited for', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.pause()
-      await until(() => accepted.length === 1)
-      accepted[0]?.connection.close()
-      await until(() => accepted[0]?.reason !== undefined)
-      client.terminate()
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.pause()
+    await until(() => listener.accepted.length === 1)
+    listener.accepted[0]?.connection.close()
+    await reasonAt(listener)
+    client.terminate()
   })
 
   it('a side that does not read is dropped', async () => {
-    const options = { bufferedBytesMax: 1024 * 1024 }
-    await withListener(
-      async ({ address }, accepted) => {
-        const client = new WebSocket(address, ['embedded-coord'])
-        await once(client, 'open')
-        client.pause()
-        await until(() => accepted.length === 1)
-        const { connection } = accepted[0] as Accepted
-        for (let sent = 0; sent < 1_000 && accepted[0]?.reason === undefined; sent += 1) {
-          connection.send(new Uint8Array(limits.frameBytesMax))
-          await new Promise((resolve) => setImmediate(resolve))
-        }
-        assert.match(accepted[0]?.reason ?? '', /left \d+ bytes unread/)
-        client.terminate()
-      },
-      limits,
-      options,
-    )
+    await using listener = await listenerOf({ bufferedBytesMax: 1024 * 1024 })
+    const { accepted } = listener
+    const client = await clientOf(listener)
+    client.pause()
+    await until(() => accepted.length === 1)
+    const { connection } = accepted[0] as Accepted
+    for (let sent = 0; sent < 1_000 && accepted[0]?.reason === undefined; sent += 1) {
+      connection.send(new Uint8Array(limits.frameBytesMax))
+      await new Promise((resolve) => setImmediate(resolve))
+    }
+    assert.match(accepted[0]?.reason ?? '', /left \d+ bytes unread/)
+    client.terminate()
   })
 
   it('a side that sends pings faster than their answers leave is dropped', async () => {
-    await withListener(async ({ address }, accepted) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      const closed = once(client, 'close')
-      for (let count = 0; count < 1_000; count += 1) client.ping('x'.repeat(125))
-      await closed
-      await until(() => accepted[0]?.reason !== undefined)
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    const closed = once(client, 'close')
+    for (let count = 0; count < 1_000; count += 1) client.ping('x'.repeat(125))
+    await closed
+    await reasonAt(listener)
   })
 
   it('a ping is answered', async () => {
-    await withListener(async ({ address }) => {
-      const client = new WebSocket(address, ['embedded-coord'])
-      await once(client, 'open')
-      client.ping()
-      await once(client, 'pong')
-      client.terminate()
-    })
+    await using listener = await listenerOf()
+    const client = await clientOf(listener)
+    client.ping()
+    await once(client, 'pong')
+    client.terminate()
   })
 }
 
@@ -356,9 +311,7 @@ function sharedServerTests(): void {
     await withSharedServer(async ({ server, listener }) => {
       const { status, body } = await httpGet(`http://127.0.0.1:${portOf(server)}/hello?x=1`)
       assert.deepEqual([status, body], [200, 'application: /hello?x=1'])
-      await withTransport({}, async (transport) => {
-        await transport.dial(listener.address, limits, never)
-      })
+      await dialOnce(listener.address)
     })
   })
 
@@ -373,9 +326,7 @@ function sharedServerTests(): void {
       const [greeting] = await once(chat, 'message')
       assert.equal(String(greeting), 'welcome')
       chat.terminate()
-      await withTransport({}, async (transport) => {
-        await transport.dial(listener.address, limits, never)
-      })
+      await dialOnce(listener.address)
     })
   })
 
@@ -394,7 +345,7 @@ function sharedServerTests(): void {
         if (isFirst) addTheirs()
         await withSharedServer(async ({ listener }) => {
           if (!isFirst) addTheirs()
-          await withTransport({}, async (transport) => void (await transport.dial(listener.address, limits, never)))
+          await dialOnce(listener.address)
           const chat = new WebSocket(`ws://127.0.0.1:${portOf(server)}/chat`)
           assert.equal(String((await once(chat, 'message'))[0]), 'welcome')
           chat.terminate()
@@ -412,9 +363,9 @@ function sharedServerTests(): void {
         accepted.push(listener.address)
       }, limits)) as Listener
     }
-    await withTransport({}, async (transport) => {
-      for (const path of ['one', 'two']) await transport.dial(`ws://127.0.0.1:${portOf(server)}/${path}`, limits, never)
-    })
+    await using transport = transportOf()
+    for (const path of ['one', 'two']) await transport.dial(`ws://127.0.0.1:${portOf(server)}/${path}`, limits, never)
+    await transport.close()
     assert.deepEqual(
       accepted.map((address) => new URL(address).pathname),
       ['/one', '/two'],
@@ -425,15 +376,15 @@ function sharedServerTests(): void {
 
   it('may begin to listen later', async () => {
     const server = createServer()
-    await withTransport({ listen: { server } }, async (transport) => {
-      const listening = transport.listen(() => {}, limits)
-      await new Promise((resolve) => setImmediate(resolve))
-      assert.match(transport.waitingFor ?? '', /^your server is not listening yet: call its listen\(\)/)
-      await listenOn(server)
-      const listener = await listening
-      assert.equal(listener?.address, `ws://127.0.0.1:${portOf(server)}/embedded-coord`)
-      assert.equal(transport.waitingFor, undefined)
-    })
+    await using transport = transportOf({ listen: { server } })
+    const listening = transport.listen(() => {}, limits)
+    await new Promise((resolve) => setImmediate(resolve))
+    assert.match(transport.waitingFor ?? '', /^your server is not listening yet: call its listen\(\)/)
+    await listenOn(server)
+    const listener = await listening
+    assert.equal(listener?.address, `ws://127.0.0.1:${portOf(server)}/embedded-coord`)
+    assert.equal(transport.waitingFor, undefined)
+    await transport.close()
     await closeServer(server)
   })
 
@@ -464,12 +415,12 @@ function sharedServerTests(): void {
     const server = createServer()
     server.listen(join(tmpdir(), `embedded-coord-${process.pid}.sock`))
     await once(server, 'listening')
-    await withTransport({ listen: { server } }, async (transport) => {
-      await assert.rejects(
-        transport.listen(() => {}, limits),
-        /needs `advertise`/,
-      )
-    })
+    await using transport = transportOf({ listen: { server } })
+    await assert.rejects(
+      transport.listen(() => {}, limits),
+      /needs `advertise`/,
+    )
+    await transport.close()
     await closeServer(server)
   })
 
@@ -578,56 +529,47 @@ function dialTests(): void {
 
 function tlsTests(): void {
   it('the address is wss', async () => {
-    await withTlsListener(async ({ address }) => assert.match(address, /^wss:/))
+    await using listener = await listenerOf({ tls: memberTls })
+    assert.match(listener.address, /^wss:/)
   })
 
   it('who has no certificate of the ensemble stays out', async () => {
-    await withTlsListener(async ({ address }, accepted) => {
-      assert.match(await whyNot(address), /^cannot connect to wss:/)
-      const withoutOne = { ca: memberTls.ca, key: '', cert: '' }
-      const faults: [TlsOptions, RegExp][] = [
-        [strangerTls, /refuses the certificate of this process .*: it is not signed by the ca of this ensemble$/],
-        [withoutOne, /refuses the certificate of this process .*: there is none: set tls$/],
-      ]
-      for (const [tls, text] of faults)
-        await withTransport({ tls }, (transport) => assert.rejects(transport.dial(address, limits, never), text))
-      assert.equal(accepted.length, 0)
-    })
+    await using listener = await listenerOf({ tls: memberTls })
+    assert.match(await whyNot(listener.address), /^cannot connect to wss:/)
+    const withoutOne = { ca: memberTls.ca, key: '', cert: '' }
+    const faults: [TlsOptions, RegExp][] = [
+      [strangerTls, /refuses the certificate of this process .*: it is not signed by the ca of this ensemble$/],
+      [withoutOne, /refuses the certificate of this process .*: there is none: set tls$/],
+    ]
+    for (const [tls, text] of faults) await assert.rejects(dialOnce(listener.address, { tls }), text)
+    assert.equal(listener.accepted.length, 0)
   })
 
   it('a listener with a certificate of somebody else is not talked to', async () => {
-    await withTransport({ listen: { port: 0 }, tls: strangerTls }, async (stranger) => {
-      const listener = (await stranger.listen(() => assert.fail('accepted'), limits)) as Listener
-      await withTransport({ tls: memberTls }, async (transport) => {
-        await assert.rejects(transport.dial(listener.address, limits, never), /self-signed certificate/)
-      })
-    })
+    await using stranger = transportOf({ listen: { port: 0 }, tls: strangerTls })
+    const listener = (await stranger.listen(() => assert.fail('accepted'), limits)) as Listener
+    await assert.rejects(dialOnce(listener.address, { tls: memberTls }), /self-signed certificate/)
   })
 
   it('at an IP address, the certificate may be made out for the name that led there', async () => {
-    await withTransport({ listen: { port: 0 }, tls: byHostName }, async (server) => {
-      const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
-      const dial = (serverName: string | undefined): Promise<void> =>
-        withTransport({ tls: byDnsName, serverName }, async (transport) => {
-          ;(await transport.dial(address, limits, never)).open(silent)
-        })
-      await dial('localhost')
-      for (const other of [undefined, 'host', 'orders-2'])
-        await assert.rejects(dial(other), /cannot connect to wss:.*does not match certificate's altnames/)
-    })
+    await using server = transportOf({ listen: { port: 0 }, tls: byHostName })
+    const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
+    const dial = async (serverName: string | undefined): Promise<void> => {
+      await using transport = transportOf({ tls: byDnsName, serverName })
+      ;(await transport.dial(address, limits, never)).open(silent)
+    }
+    await dial('localhost')
+    for (const other of [undefined, 'host', 'orders-2'])
+      await assert.rejects(dial(other), /cannot connect to wss:.*does not match certificate's altnames/)
   })
 
   it('that name changes nothing for certificates of IP addresses, and for addresses with another name', async () => {
-    await withTransport({ listen: { port: 0 }, tls: byDnsName }, async (server) => {
-      const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
-      await withTransport({ tls: byDnsName, serverName: 'members.internal' }, async (transport) => {
-        ;(await transport.dial(address, limits, never)).open(silent)
-      })
-      await withTransport({ tls: byDnsName, serverName: 'orders-2' }, async (transport) => {
-        const named = transport.dial(address.replace('127.0.0.1', 'localhost'), limits, never)
-        await assert.rejects(named, /localhost. is not in the cert's altnames/)
-      })
-    })
+    await using server = transportOf({ listen: { port: 0 }, tls: byDnsName })
+    const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
+    await using transport = transportOf({ tls: byDnsName, serverName: 'members.internal' })
+    ;(await transport.dial(address, limits, never)).open(silent)
+    const named = dialOnce(address.replace('127.0.0.1', 'localhost'), { tls: byDnsName, serverName: 'orders-2' })
+    await assert.rejects(named, /localhost. is not in the cert's altnames/)
   })
 
   it('each side tells for which names the other one’s certificate is made out', async () => {
@@ -642,38 +584,34 @@ function tlsTests(): void {
         assert.equal(connection.certificate?.isFor(name), true, name)
         for (const other of others) assert.equal(connection.certificate?.isFor(other), false, other)
       }
-      await withTransport({ listen: { port: 0 }, tls }, async (server) => {
-        const accepted: Connection[] = []
-        const { address } = (await server.listen((connection) => accepted.push(connection), limits)) as Listener
-        await withTransport({ tls }, async (transport) => {
-          check(await transport.dial(address, limits, never))
-          check(accepted[0] as Connection)
-        })
-      })
+      await using server = transportOf({ listen: { port: 0 }, tls })
+      const accepted: Connection[] = []
+      const { address } = (await server.listen((connection) => accepted.push(connection), limits)) as Listener
+      await using transport = transportOf({ tls })
+      check(await transport.dial(address, limits, never))
+      check(accepted[0] as Connection)
     }
   })
 
   it('ws does not reach a wss listener', async () => {
-    await withTlsListener(async ({ address }) => {
-      assert.match(
-        await whyNot(address.replace('wss:', 'ws:')),
-        /^ws:.* closed the connection: if it speaks TLS, write wss:$/,
-      )
-    })
+    await using listener = await listenerOf({ tls: memberTls })
+    assert.match(
+      await whyNot(listener.address.replace('wss:', 'ws:')),
+      /^ws:.* closed the connection: if it speaks TLS, write wss:$/,
+    )
   })
 }
 
 function listenTests(): void {
   it('an address in use names itself', async () => {
-    await withListener(async ({ address }) => {
-      const { port } = new URL(address)
-      const transport = webSocketTransport({ listen: { port: Number(port) } })
-      await assert.rejects(
-        transport.listen(() => {}, limits),
-        { code: 'COORD_ADDRESS_IN_USE', message: new RegExp(`^this process listens on 127.0.0.1:${port} already`) },
-      )
-      await transport.close()
-    })
+    await using listener = await listenerOf()
+    const { port } = new URL(listener.address)
+    const transport = webSocketTransport({ listen: { port: Number(port) } })
+    await assert.rejects(
+      transport.listen(() => {}, limits),
+      { code: 'COORD_ADDRESS_IN_USE', message: new RegExp(`^this process listens on 127.0.0.1:${port} already`) },
+    )
+    await transport.close()
   })
 
   it('an address of another host is an error that says so', async () => {
@@ -696,18 +634,23 @@ function listenTests(): void {
   it('let go, neither listener nor connections hold the process', async () => {
     const holders = (): string[] => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'))
     assert.deepEqual(holders(), [])
-    await withTransport({ listen: { port: 0 } }, async (transport) => {
-      transport.setRef(false)
-      const accept = (connection: Connection): void => connection.open({ frame() {}, closed() {} })
-      const { address } = (await transport.listen(accept, limits)) as Listener
-      const connection = await transport.dial(address, limits, never)
-      connection.open({ frame() {}, closed() {} })
-      assert.deepEqual(holders(), [])
-      transport.setRef(true)
-      assert.deepEqual(holders().sort(), ['TCPServerWrap', 'TCPSocketWrap', 'TCPSocketWrap'])
-    })
+    await using transport = transportOf({ listen: { port: 0 } })
+    transport.setRef(false)
+    const accept = (connection: Connection): void => connection.open({ frame() {}, closed() {} })
+    const { address } = (await transport.listen(accept, limits)) as Listener
+    const connection = await transport.dial(address, limits, never)
+    connection.open({ frame() {}, closed() {} })
+    assert.deepEqual(holders(), [])
+    transport.setRef(true)
+    assert.deepEqual(holders().sort(), ['TCPServerWrap', 'TCPSocketWrap', 'TCPSocketWrap'])
+    await transport.close()
     assert.deepEqual(holders(), [])
   })
+}
+
+interface Listening {
+  readonly address: string
+  readonly accepted: readonly Accepted[]
 }
 
 interface Accepted {
@@ -716,37 +659,51 @@ interface Accepted {
   reason: string | undefined
 }
 
-async function withTransport(
-  options: WebSocketTransportOptions,
-  run: (transport: WebSocketTransport) => Promise<void>,
-): Promise<void> {
+/** Ends with the test. */
+type Ending<T> = T & AsyncDisposable
+
+function transportOf(options: WebSocketTransportOptions = {}): Ending<WebSocketTransport> {
   const transport = webSocketTransport(options)
-  try {
-    await run(transport)
-  } finally {
-    await transport.close()
-  }
+  return Object.assign(transport, { [Symbol.asyncDispose]: () => transport.close() })
 }
 
-async function withListener(
-  run: (listener: Listener, accepted: Accepted[]) => Promise<void>,
-  withLimits: TransportLimits = limits,
+/** A transport that listens on a port of its own, and notes what it accepts. */
+async function listenerOf(
   options: WebSocketTransportOptions = {},
-): Promise<void> {
-  await withTransport({ ...options, listen: { port: 0 } }, async (transport) => {
-    const accepted: Accepted[] = []
-    const listener = await transport.listen((connection) => {
-      const each: Accepted = { connection, frames: [], reason: undefined }
-      accepted.push(each)
-      connection.open({
-        frame: (frame) => each.frames.push(frame),
-        closed(reason) {
-          each.reason = reason
-        },
-      })
-    }, withLimits)
-    await run(listener as Listener, accepted)
-  })
+  withLimits: TransportLimits = limits,
+): Promise<Ending<Listening>> {
+  const transport = transportOf({ ...options, listen: { port: 0 } })
+  const accepted: Accepted[] = []
+  const { address } = (await transport.listen((connection) => {
+    const each: Accepted = { connection, frames: [], reason: undefined }
+    accepted.push(each)
+    connection.open({
+      frame: (frame) => each.frames.push(frame),
+      closed(reason) {
+        each.reason = reason
+      },
+    })
+  }, withLimits)) as Listener
+  return { address, accepted, [Symbol.asyncDispose]: () => transport.close() }
+}
+
+/** Why the first connection that it accepted has ended, once it has. */
+async function reasonAt({ accepted }: Listening): Promise<string> {
+  await until(() => accepted[0]?.reason !== undefined)
+  return accepted[0]?.reason as string
+}
+
+/** A WebSocket that was upgraded like a member's. */
+async function clientOf({ address }: Listening, options: ClientOptions = {}): Promise<WebSocket> {
+  const client = new WebSocket(address, ['embedded-coord'], options)
+  await once(client, 'open')
+  return client
+}
+
+/** Dials once, with a transport of its own. */
+async function dialOnce(address: string, options?: WebSocketTransportOptions): Promise<void> {
+  await using transport = transportOf(options)
+  await transport.dial(address, limits, never)
 }
 
 interface Shared {
@@ -758,10 +715,9 @@ interface Shared {
 async function withSharedServer(run: (shared: Shared) => Promise<void>, server = applicationServer()): Promise<void> {
   await listenOn(server)
   try {
-    await withTransport({ listen: { server } }, async (transport) => {
-      const listener = await transport.listen((connection) => connection.open({ frame() {}, closed() {} }), limits)
-      await run({ server, transport, listener: listener as Listener })
-    })
+    await using transport = transportOf({ listen: { server } })
+    const listener = await transport.listen((connection) => connection.open({ frame() {}, closed() {} }), limits)
+    await run({ server, transport, listener: listener as Listener })
   } finally {
     await closeServer(server)
   }
@@ -791,10 +747,6 @@ function tlsFixture(): TransportFixture {
   }
 }
 
-function withTlsListener(run: (listener: Listener, accepted: Accepted[]) => Promise<void>): Promise<void> {
-  return withListener(run, limits, { tls: memberTls })
-}
-
 function sharedServerFixture(): TransportFixture {
   const servers: Server[] = []
   return {
@@ -810,13 +762,6 @@ function sharedServerFixture(): TransportFixture {
     },
   }
 }
-
-async function listenOn(server: Server | TcpServer): Promise<void> {
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-}
-
-const portOf = (server: Server | TcpServer): number => (server.address() as AddressInfo).port
 
 /** Without `closeAllConnections`: a leaked connection hangs the test. */
 function closeServer(server: Server): Promise<void> {
@@ -867,7 +812,7 @@ async function httpGet(url: string): Promise<{ status: number | undefined; body:
   return { status: response.statusCode, body }
 }
 
-function tcpConnect({ address }: Listener): Socket {
+function tcpConnect({ address }: Listening): Socket {
   const socket = connect(Number(new URL(address).port), '127.0.0.1')
   socket.on('error', () => {})
   socket.resume()

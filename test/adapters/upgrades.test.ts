@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { Agent, createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer, request as requestTls } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WebSocket } from 'ws'
 import { closeServer } from '../../adapters/http-shared/port-servers.ts'
 import { takeUpgrades } from '../../adapters/http-shared/upgrades.ts'
+import { listenOn, portOf } from '../loopback.ts'
 import { memberTls } from './certificates.ts'
 
 /** As Java's HTTP client and `curl --http2` send them. */
@@ -25,10 +25,8 @@ async function answer(asked: IncomingMessage, response: ServerResponse): Promise
   response.end(`${asked.method} ${asked.url} ${String(asked.headers['x-name'])} ${text}`)
 }
 
-const portOf = (server: Server): number => (server.address() as AddressInfo).port
-
 async function listening<S extends Server>(server: S): Promise<S> {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await listenOn(server)
   return server
 }
 

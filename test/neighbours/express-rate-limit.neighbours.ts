@@ -3,11 +3,10 @@
  * folder of its own.
  */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { coordStore } from '../../adapters/express-rate-limit/index.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
+import { listenOn } from '../loopback.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
 
 interface Limited {
@@ -39,9 +38,8 @@ async function serve(
   app.use((request: { url: string }, response: { status(code: number): { end(): void } }) =>
     response.status(Number(request.url.slice(1)) || 200).end(),
   )
-  const server = createServer(app).listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const server = createServer(app)
+  const url = `http://127.0.0.1:${await listenOn(server)}`
   const ask = async (path = ''): Promise<Response> => {
     const response = await fetch(`${url}/${path}`)
     await response.text()

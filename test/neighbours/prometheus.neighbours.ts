@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { MeterProvider } from '@opentelemetry/sdk-metrics'
 import { observe } from 'embedded-coord/adapters/metrics'
 import { Registry } from 'prom-client'
 import { Collector } from '../adapters/metrics/otlp.ts'
 import { freePorts } from '../free-ports.ts'
+import { listenOn, portOf } from '../loopback.ts'
 import { founders, until, World } from '../sockets/fixture.ts'
 import { Neighbour, requireProgram } from './neighbour.ts'
 
@@ -18,11 +18,9 @@ async function exporting(textOf: () => Promise<string>): Promise<Server> {
   const server = createServer((_request, response) => {
     void textOf().then((text) => response.writeHead(200, { 'Content-Type': 'text/plain' }).end(text))
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  await listenOn(server)
   return server
 }
-
-const portOf = (server: Server): number => (server.address() as AddressInfo).port
 
 describe('Prometheus', function () {
   this.timeout(90_000)

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { type SessionStore, sessionStore } from '../../adapters/session-store/index.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
+import { listenOn } from '../loopback.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
 
 type Tell = (error: unknown, value?: unknown) => void
@@ -109,10 +109,9 @@ const listenWithExpress: Listen = async ({ session }, store, options) => {
       if (error) response.writeHead(500).end(error.message)
       else response.end((await pages[request.url ?? '']?.(request as unknown as Request)) ?? 'done')
     })
-  }).listen(0, '127.0.0.1')
+  })
   servers.push(server)
-  await new Promise((resolve) => server.once('listening', resolve))
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return `http://127.0.0.1:${await listenOn(server)}`
 }
 
 const listenWithFastify: Listen = async ({ Fastify, cookie, fastifySession }, store, options) => {

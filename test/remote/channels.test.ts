@@ -11,15 +11,14 @@ import { clientMessage } from '../../lib/remote/client-messages.ts'
 import { frameChannel } from '../../lib/remote/frame-channel.ts'
 import { portChannel } from '../../lib/remote/port-channel.ts'
 import { StreamConnection } from '../../lib/remote/stream-connection.ts'
+import { listenOn } from '../loopback.ts'
 import { SteppingClock } from '../stepping-clock.ts'
 
 const limits = { frameBytesMax: 1_000_000, bufferedBytesMax: 10_000_000 }
 
 async function socketPair(): Promise<[Socket, Socket]> {
   const server = createServer()
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const near = connect((server.address() as { port: number }).port, '127.0.0.1')
+  const near = connect(await listenOn(server), '127.0.0.1')
   const [[far]] = (await Promise.all([once(server, 'connection'), once(near, 'connect')])) as [[Socket], unknown]
   server.close()
   return [near, far]

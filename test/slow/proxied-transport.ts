@@ -6,6 +6,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { webSocketTransport } from '../../adapters/transport-websocket/index.ts'
 import type { Transport } from '../../lib/ports/index.ts'
+import { listenOn } from '../loopback.ts'
 
 type Place = string
 
@@ -71,10 +72,7 @@ export class ProxiedNetwork {
       this.#join(outgoing, incoming, to, from)
     })
     this.#servers.push(server)
-    await new Promise<void>((resolve) => {
-      server.listen(0, '127.0.0.1', resolve)
-    })
-    return (server.address() as { port: number }).port
+    return listenOn(server)
   }
 
   #join(source: Socket, target: Socket, from: Place, to: Place): void {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
-import { connect, createServer } from 'node:net'
+import { createServer, type Server } from 'node:net'
 import { inspect } from 'node:util'
 import { WebSocket } from 'ws'
 import type { Coord, JoinOptions } from '../../lib/index.ts'
@@ -17,7 +17,8 @@ import {
   protocolVersion,
 } from '../../lib/wire/handshake.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, founders, portOf, quick, rejectsWith, until, World } from './fixture.ts'
+import { listenOn, rawSocket } from '../loopback.ts'
+import { addressAt, founders, quick, rejectsWith, until, World } from './fixture.ts'
 
 type Three<T> = readonly [T, T, T]
 
@@ -36,46 +37,31 @@ describe('joining where the peer', () => {
     assert.match(error.message, new RegExp(`nothing listens at ws://127\\.0\\.0\\.1:${port}/`))
   })
 
-  it('is a web server: the time-out says what it answered', async () => {
-    await using world = new World()
-    const server = createHttpServer((_request, response) => response.end('hello'))
-    const port = await portOf(server)
-    try {
-      const error = await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)))
-      assert.match(error.message, new RegExp(`127\\.0\\.0\\.1:${port}/.* HTTP.*200`))
-    } finally {
-      server.close()
-    }
-  })
-
-  it('speaks something else: the time-out names it', async () => {
-    await using world = new World()
-    const server = createServer((socket) => {
-      socket.on('error', () => {})
-      socket.end('220 mail.example ESMTP\r\n')
+  const others: readonly (readonly [title: string, server: () => Server, textAfterAddress: string])[] = [
+    [
+      'is a web server: the time-out says what it answered',
+      () => createHttpServer((_request, response) => response.end('hello')),
+      '/.* HTTP.*200',
+    ],
+    [
+      'speaks something else: the time-out names it',
+      () => createServer((socket) => socket.on('error', () => {}).end('220 mail.example ESMTP\r\n')),
+      '/.* does not speak HTTP',
+    ],
+    [
+      'accepts and is silent: the time-out names it',
+      () => createServer((socket) => socket.on('error', () => {})),
+      '[^ ]*: ',
+    ],
+  ]
+  for (const [title, create, text] of others)
+    it(title, async () => {
+      await using world = new World()
+      const server = create()
+      world.defer(() => server.close())
+      const port = await listenOn(server)
+      await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), new RegExp(`127\\.0\\.0\\.1:${port}${text}`))
     })
-    const port = await portOf(server)
-    try {
-      await rejectsWith(
-        'COORD_TIMEOUT',
-        world.join(await joining(port)),
-        new RegExp(`127\\.0\\.0\\.1:${port}/.* does not speak HTTP`),
-      )
-    } finally {
-      server.close()
-    }
-  })
-
-  it('accepts and is silent: the time-out names it', async () => {
-    await using world = new World()
-    const server = createServer((socket) => socket.on('error', () => {}))
-    const port = await portOf(server)
-    try {
-      await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), new RegExp(`127\\.0\\.0\\.1:${port}[^ ]*: `))
-    } finally {
-      server.close()
-    }
-  })
 
   it('has another secret: access is denied', async () => {
     await using world = new World()
@@ -189,9 +175,7 @@ describe("the application's own server", () => {
 
 /** Raw bytes from a stranger. */
 async function sendRaw(port: number, bytes: string | Uint8Array): Promise<void> {
-  const socket = connect(port, '127.0.0.1')
-  socket.on('error', () => {})
-  await once(socket, 'connect')
+  const socket = await rawSocket(port)
   socket.write(bytes)
   setTimeout(() => socket.destroy(), 50)
   await once(socket, 'close')
@@ -274,159 +258,106 @@ function frameOf(tag: number, sequence: number, ...bytes: number[]): Uint8Array 
 }
 
 describe('members keep serving when a stranger', () => {
-  const attacks: readonly (readonly [what: string, attack: (port: number) => Promise<void>])[] = [
-    [
-      'asks in HTTP',
-      async (port) => {
-        const response = await fetch(`http://127.0.0.1:${port}/`)
-        assert.equal(response.status, 426)
-        assert.match(await response.text(), /embedded-coord/)
-      },
-    ],
-    ['sends garbage', (port) => sendRaw(port, crypto.getRandomValues(new Uint8Array(4096)))],
-    ['sends half a request', (port) => sendRaw(port, 'GET /embedded-coord HTTP/1.1\r\nUpgr')],
-    [
-      'upgrades without the subprotocol',
-      async (port) => {
-        const socket = new WebSocket(urlOf(port))
-        const [error] = (await once(socket, 'error')) as [Error]
-        assert.match(error.message, /400/)
-      },
-    ],
-    [
-      'sends no handshake after the upgrade but garbage',
-      async (port) => {
-        const socket = await upgrade(port)
-        socket.send(crypto.getRandomValues(new Uint8Array(1000)))
-        await closed(socket)
-      },
-    ],
-    [
-      'sends text after the upgrade',
-      async (port) => {
-        const socket = await upgrade(port)
-        socket.send('hello')
-        await closed(socket)
-      },
-    ],
-    [
-      'sends a handshake that is too long',
-      async (port) => {
-        const socket = await upgrade(port)
-        socket.send(new Uint8Array(5000))
-        await closed(socket)
-      },
-    ],
-    [
-      'sends a frame that is too large',
-      async (port) => {
-        const socket = await upgrade(port)
-        socket.send(new Uint8Array(9 * 1024 * 1024))
-        await closed(socket)
-      },
-    ],
-    [
-      'proves another secret',
-      async (port) => {
-        const { socket } = await greet(port, new Secret('guessed'))
-        await closed(socket)
-      },
-    ],
-    [
-      'proves what somebody proved on another connection',
-      async (port) => {
-        const first = await hello(port)
-        const proof = new Secret(undefined).prove('dialer', first.self, first.peer)
-        first.socket.close()
-        const { socket } = await hello(port, first.self)
-        socket.send(encodeHandshake({ type: 'proof', proof }))
-        await closed(socket)
-      },
-    ],
-    [
-      'proves what the other side has just proved',
-      async (port) => {
-        const { socket, proof } = await hello(port)
-        socket.send(encodeHandshake({ type: 'proof', proof }))
-        await closed(socket)
-      },
-    ],
-    [
-      'says that it is of another ensemble than in its proof',
-      async (port) => {
-        const { socket, self, peer } = await hello(port)
-        const proof = new Secret(undefined).prove('dialer', { ...self, cluster: 'another' }, peer)
-        socket.send(encodeHandshake({ type: 'proof', proof }))
-        await closed(socket)
-      },
-    ],
-    [
-      'is a browser',
-      async (port) => {
-        const socket = new WebSocket(urlOf(port), 'embedded-coord', { origin: 'http://localhost' })
-        const [error] = (await once(socket, 'error')) as [Error]
-        assert.match(error.message, /403/)
-      },
-    ],
-    [
-      'begins a frame of 8 MiB and sends on and on, without a proof',
-      async (port) => {
-        const socket = connect(port, '127.0.0.1')
-        socket.on('error', () => {})
-        await once(socket, 'connect')
-        socket.write(upgradeRequest)
-        await once(socket, 'data')
-        socket.write(Uint8Array.from([0x82, 0xff, 0, 0, 0, 0, 0, 0x80, 0, 0, 1, 2, 3, 4]))
-        // In pieces, to show how much is read.
-        const timer = setInterval(() => socket.write(new Uint8Array(8192)), 1)
-        await once(socket, 'close', { signal: AbortSignal.timeout(10_000) })
-        clearInterval(timer)
-        assert.ok(socket.bytesWritten < 4 * 1024 * 1024, `read ${socket.bytesWritten} bytes`)
-      },
-    ],
-    [
-      'passes the handshake and sends a frame without a header',
-      async (port) => {
-        const { socket } = await greet(port)
-        socket.send(new Uint8Array(3))
-        await closed(socket)
-      },
-    ],
-    [
-      'passes the handshake and sends a frame of another link',
-      async (port) => {
-        const { socket, tag } = await greet(port)
-        socket.send(frameOf(tag ^ 1, 0))
-        await closed(socket)
-      },
-    ],
-    [
-      'passes the handshake and leaves out a frame',
-      async (port) => {
-        const { socket, tag } = await greet(port)
-        socket.send(frameOf(tag, 0))
-        socket.send(frameOf(tag, 2))
-        await closed(socket)
-      },
-    ],
-    [
-      'passes the handshake and sends a message that cannot be read',
-      async (port) => {
-        const { socket, tag } = await greet(port)
-        socket.send(frameOf(tag, 0, 0xff, 0xff, 0xff))
-        await closed(socket)
-      },
-    ],
-    [
-      'passes the handshake and sends a frame that is too large',
-      async (port) => {
-        const { socket, tag } = await greet(port)
-        socket.send(frameOf(tag, 0))
-        socket.send(new Uint8Array(9 * 1024 * 1024))
-        await closed(socket)
-      },
-    ],
-  ]
+  const attacks: Readonly<Record<string, (port: number) => Promise<void>>> = {
+    'asks in HTTP': async (port) => {
+      const response = await fetch(`http://127.0.0.1:${port}/`)
+      assert.equal(response.status, 426)
+      assert.match(await response.text(), /embedded-coord/)
+    },
+    'sends garbage': (port) => sendRaw(port, crypto.getRandomValues(new Uint8Array(4096))),
+    'sends half a request': (port) => sendRaw(port, 'GET /embedded-coord HTTP/1.1\r\nUpgr'),
+    'upgrades without the subprotocol': async (port) => {
+      const socket = new WebSocket(urlOf(port))
+      const [error] = (await once(socket, 'error')) as [Error]
+      assert.match(error.message, /400/)
+    },
+    'sends no handshake after the upgrade but garbage': async (port) => {
+      const socket = await upgrade(port)
+      socket.send(crypto.getRandomValues(new Uint8Array(1000)))
+      await closed(socket)
+    },
+    'sends text after the upgrade': async (port) => {
+      const socket = await upgrade(port)
+      socket.send('hello')
+      await closed(socket)
+    },
+    'sends a handshake that is too long': async (port) => {
+      const socket = await upgrade(port)
+      socket.send(new Uint8Array(5000))
+      await closed(socket)
+    },
+    'sends a frame that is too large': async (port) => {
+      const socket = await upgrade(port)
+      socket.send(new Uint8Array(9 * 1024 * 1024))
+      await closed(socket)
+    },
+    'proves another secret': async (port) => {
+      const { socket } = await greet(port, new Secret('guessed'))
+      await closed(socket)
+    },
+    'proves what somebody proved on another connection': async (port) => {
+      const first = await hello(port)
+      const proof = new Secret(undefined).prove('dialer', first.self, first.peer)
+      first.socket.close()
+      const { socket } = await hello(port, first.self)
+      socket.send(encodeHandshake({ type: 'proof', proof }))
+      await closed(socket)
+    },
+    'proves what the other side has just proved': async (port) => {
+      const { socket, proof } = await hello(port)
+      socket.send(encodeHandshake({ type: 'proof', proof }))
+      await closed(socket)
+    },
+    'says that it is of another ensemble than in its proof': async (port) => {
+      const { socket, self, peer } = await hello(port)
+      const proof = new Secret(undefined).prove('dialer', { ...self, cluster: 'another' }, peer)
+      socket.send(encodeHandshake({ type: 'proof', proof }))
+      await closed(socket)
+    },
+    'is a browser': async (port) => {
+      const socket = new WebSocket(urlOf(port), 'embedded-coord', { origin: 'http://localhost' })
+      const [error] = (await once(socket, 'error')) as [Error]
+      assert.match(error.message, /403/)
+    },
+    'begins a frame of 8 MiB and sends on and on, without a proof': async (port) => {
+      const socket = await rawSocket(port)
+      socket.write(upgradeRequest)
+      await once(socket, 'data')
+      socket.write(Uint8Array.from([0x82, 0xff, 0, 0, 0, 0, 0, 0x80, 0, 0, 1, 2, 3, 4]))
+      // In pieces, to show how much is read.
+      const timer = setInterval(() => socket.write(new Uint8Array(8192)), 1)
+      await once(socket, 'close', { signal: AbortSignal.timeout(10_000) })
+      clearInterval(timer)
+      assert.ok(socket.bytesWritten < 4 * 1024 * 1024, `read ${socket.bytesWritten} bytes`)
+    },
+    'passes the handshake and sends a frame without a header': async (port) => {
+      const { socket } = await greet(port)
+      socket.send(new Uint8Array(3))
+      await closed(socket)
+    },
+    'passes the handshake and sends a frame of another link': async (port) => {
+      const { socket, tag } = await greet(port)
+      socket.send(frameOf(tag ^ 1, 0))
+      await closed(socket)
+    },
+    'passes the handshake and leaves out a frame': async (port) => {
+      const { socket, tag } = await greet(port)
+      socket.send(frameOf(tag, 0))
+      socket.send(frameOf(tag, 2))
+      await closed(socket)
+    },
+    'passes the handshake and sends a message that cannot be read': async (port) => {
+      const { socket, tag } = await greet(port)
+      socket.send(frameOf(tag, 0, 0xff, 0xff, 0xff))
+      await closed(socket)
+    },
+    'passes the handshake and sends a frame that is too large': async (port) => {
+      const { socket, tag } = await greet(port)
+      socket.send(frameOf(tag, 0))
+      socket.send(new Uint8Array(9 * 1024 * 1024))
+      await closed(socket)
+    },
+  }
 
   it('does any of these', async () => {
     await using world = new World()
@@ -435,13 +366,14 @@ describe('members keep serving when a stranger', () => {
     const states: string[] = []
     for (const coord of coords) coord.on('state', (next) => states.push(next))
     await coords[0].create('/count')
-    for (const [what, attack] of attacks) {
+    for (const [what, attack] of Object.entries(attacks)) {
       for (const port of ports) {
         await attack(port).catch((error: unknown) => assert.fail(`${what}: ${String(error)}`))
       }
       await coords[1].setData('/count', undefined)
     }
-    await until('everybody has seen all', async () => (await coords[2].exists('/count'))?.version === attacks.length)
+    const count = Object.keys(attacks).length
+    await until('everybody has seen all', async () => (await coords[2].exists('/count'))?.version === count)
     // A busy machine may briefly suspend a member, but no stranger ends a session.
     assert.ok(!states.includes('lost'), states.join())
   })

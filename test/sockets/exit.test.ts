@@ -6,7 +6,8 @@ import { createServer } from 'node:net'
 import { Bundle } from '../bundle.ts'
 import { isRunning, outputOf, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
-import { portOf, rejectsWith, World } from './fixture.ts'
+import { listenOn } from '../loopback.ts'
+import { rejectsWith, World } from './fixture.ts'
 
 const source = 'test/sockets/holder.ts'
 let bundle: Bundle
@@ -71,7 +72,7 @@ describe('a process', () => {
 
   it('whose joining was refused ends by itself', async () => {
     const server = createServer()
-    const port = await portOf(server)
+    const port = await listenOn(server)
     try {
       await withHolder(['refused', `${port}`], async (holder) => {
         assert.equal(await holder.ended(), 'COORD_ADDRESS_IN_USE')

@@ -4,20 +4,11 @@
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
-import type { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, CoordError, type ErrorCode, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
-
-/** Listens on loopback; returns the port. */
-export function portOf(server: ReturnType<typeof createServer>): Promise<number> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port))
-  })
-}
 
 export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
 

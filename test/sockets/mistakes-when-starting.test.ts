@@ -1,12 +1,12 @@
 /** What a developer sees within seconds after a mistake when starting: what is wrong, and the remedy. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import type { JoinOptions } from '../../lib/index.ts'
 import { memberTls, serverOnlyTls } from '../adapters/certificates.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, portOf, until, World } from './fixture.ts'
+import { listenOn } from '../loopback.ts'
+import { addressAt, until, World } from './fixture.ts'
 
 /** The options of the processes that a mistake takes. The ports are free, the last ones for founders that never start. */
 type Mistake = (ports: readonly [number, number, number], world: World) => JoinOptions[] | Promise<JoinOptions[]>
@@ -50,7 +50,7 @@ const mistakes: Record<string, readonly [message: string, make: Mistake]> = {
     async (_ports, world) => {
       const taken = createServer()
       world.defer(() => taken.close())
-      return [{ listen: { port: await portOf(taken) } }]
+      return [{ listen: { port: await listenOn(taken) } }]
     },
   ],
   'Other hosts can connect, and there is no `secret`': [
@@ -80,10 +80,9 @@ const mistakes: Record<string, readonly [message: string, make: Mistake]> = {
   '`peers` leads to a web server without a member, or to another path': [
     'ws://… is a web server without embedded-coord at this path',
     async ([port], world) => {
-      const other = createServer((_request, response) => response.writeHead(404).end()).listen(0, '127.0.0.1')
-      await once(other, 'listening')
+      const other = createServer((_request, response) => response.writeHead(404).end())
       world.defer(() => other.close())
-      return [{ listen: { port }, peers: [addressAt(port), addressAt((other.address() as { port: number }).port)] }]
+      return [{ listen: { port }, peers: [addressAt(port), addressAt(await listenOn(other))] }]
     },
   ],
 }

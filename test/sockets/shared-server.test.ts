@@ -6,8 +6,10 @@ import type { AddressInfo } from 'node:net'
 import { type Coord, CoordError, joinEnsemble } from 'embedded-coord'
 import { webSocketTransport } from 'embedded-coord/adapters/transport-websocket'
 import { freePorts } from '../free-ports.ts'
+import { listenOn } from '../loopback.ts'
 
 const secret = 'for this test only'
+const limits = { frameBytesMax: 1024, dialTimeoutMs: 1000 }
 
 describe('on a shared server', () => {
   it("`waitFor: 'start'` resolves before the server listens", async () => {
@@ -61,12 +63,9 @@ function closed(server: Server): Promise<unknown> {
 }
 
 describe('a port that another process holds', () => {
-  const limits = { frameBytesMax: 1024, dialTimeoutMs: 1000 }
-
   it('is taken over when it is free', async () => {
-    const before = createServer().listen(0, '127.0.0.1')
-    await once(before, 'listening')
-    const { port } = before.address() as AddressInfo
+    const before = createServer()
+    const port = await listenOn(before)
     const transport = webSocketTransport({ listen: { port } })
     const listening = transport.listen(() => {}, limits)
     assert.equal(transport.waitingFor, `the port ${port} is not free yet`)
@@ -76,9 +75,8 @@ describe('a port that another process holds', () => {
   })
 
   it('is waited for no longer than `takenWaitMs`, nor after closing', async () => {
-    const other = createServer().listen(0, '127.0.0.1')
-    await once(other, 'listening')
-    const { port } = other.address() as AddressInfo
+    const other = createServer()
+    const port = await listenOn(other)
     const impatient = webSocketTransport({ listen: { port }, takenWaitMs: 0 })
     await assert.rejects(
       impatient.listen(() => {}, limits),
@@ -96,27 +94,23 @@ describe('a port that another process holds', () => {
 })
 
 describe('an address behind which are several processes', () => {
-  const limits = { frameBytesMax: 1024, dialTimeoutMs: 1000 }
-
   it('is refused, with what to do', async () => {
-    const [one, other] = [createServer(), createServer()].map((server) => server.listen(0, '127.0.0.1'))
-    await Promise.all([once(one as Server, 'listening'), once(other as Server, 'listening')])
-    const address = `ws://127.0.0.1:${((one as Server).address() as AddressInfo).port}/embedded-coord`
+    const [one, other] = [createServer(), createServer()]
+    const [port] = await Promise.all([listenOn(one), listenOn(other)])
+    const address = `ws://127.0.0.1:${port}/embedded-coord`
     const options = { advertise: address, takenWaitMs: 0 }
-    const first = webSocketTransport({ listen: { server: one as Server }, ...options })
-    const second = webSocketTransport({ listen: { server: other as Server }, ...options })
+    const first = webSocketTransport({ listen: { server: one }, ...options })
+    const second = webSocketTransport({ listen: { server: other }, ...options })
     assert.equal((await first.listen(() => {}, limits))?.address, address)
     await assert.rejects(
       second.listen(() => {}, limits),
       (error) => error instanceof CoordError && /also leads to another process.*set advertise/.test(error.message),
     )
-    await Promise.all([first.close(), second.close(), closed(one as Server), closed(other as Server)])
+    await Promise.all([first.close(), second.close(), closed(one), closed(other)])
   })
 })
 
 describe('an address', () => {
-  const limits = { frameBytesMax: 1024, dialTimeoutMs: 1000 }
-
   it('without TLS is not dialed where members know each other by certificates alone', async () => {
     const transport = webSocketTransport({ tlsOnly: true })
     const dialing = transport.dial('ws://127.0.0.1:1', limits, new AbortController().signal)

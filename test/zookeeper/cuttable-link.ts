@@ -1,6 +1,6 @@
 /** A TCP link to a server on loopback that can be cut without notice to either side, as in networks. */
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { connect, createServer, type Server, type Socket } from 'node:net'
+import { listenOn, portOf } from '../loopback.ts'
 
 export class CuttableLink implements AsyncDisposable {
   readonly #server: Server
@@ -14,13 +14,12 @@ export class CuttableLink implements AsyncDisposable {
   /** A link to the port `target`. */
   static async open(target: number): Promise<CuttableLink> {
     const link = new CuttableLink(target)
-    link.#server.listen(0, '127.0.0.1')
-    await once(link.#server, 'listening')
+    await listenOn(link.#server)
     return link
   }
 
   get port(): number {
-    return (this.#server.address() as AddressInfo).port
+    return portOf(this.#server)
   }
 
   get isCut(): boolean {

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { type AddressInfo, connect as connectSocket, createServer as createSocketServer } from 'node:net'
+import { connect as connectSocket, createServer as createSocketServer } from 'node:net'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { type ServeClientsOptions, serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
 import { refusalOf } from '../../../adapters/clients/origin.ts'
 import { subprotocol } from '../../../adapters/clients/web-socket.ts'
+import { listenOn, portOf } from '../../loopback.ts'
 
 async function served(
   options: Partial<ServeClientsOptions>,
@@ -70,13 +71,13 @@ describe('connect', () => {
 
   it('opens no socket if it is aborted at once', async () => {
     let connections = 0
-    const server = createServer().listen(0, '127.0.0.1')
+    const server = createServer()
     server.on('connection', () => {
       connections += 1
     })
-    await once(server, 'listening')
+    await listenOn(server)
     const aborting = new AbortController()
-    const connecting = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {
+    const connecting = connect(`http://127.0.0.1:${portOf(server)}`, {
       signal: aborting.signal,
     })
     aborting.abort()
@@ -88,10 +89,10 @@ describe('connect', () => {
 
   it('tells why there is no session', async () => {
     // A web server of the application, in which no member serves clients.
-    const server = createServer().listen(0, '127.0.0.1')
+    const server = createServer()
     server.on('upgrade', (_request, socket) => socket.end('HTTP/1.1 404 Not Found\r\n\r\n'))
-    await once(server, 'listening')
-    const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}/coord`
+    await listenOn(server)
+    const address = `http://127.0.0.1:${portOf(server)}/coord`
     await assert.rejects(connect(address, { connectTimeoutMs: 500 }), {
       code: 'COORD_TIMEOUT',
       message: /ws:\/\/127\.0\.0\.1:\d+\/coord refuses the connection \(HTTP status 404\)/,
@@ -181,9 +182,9 @@ describe('serveClients', () => {
         const onwards = connectSocket(Number(port), '127.0.0.1')
         for (const one of [socket, onwards]) one.on('error', () => {})
         socket.pipe(onwards).pipe(socket)
-      }).listen(0, '127.0.0.1')
-      await once(proxy, 'listening')
-      const through = address.replace(port, `${(proxy.address() as AddressInfo).port}`)
+      })
+      await listenOn(proxy)
+      const through = address.replace(port, `${portOf(proxy)}`)
       const read = async (way: string): Promise<unknown> => {
         await using client = await connect(way, { valueEncoding: 'json' })
         return await client.getData('/near').then(
@@ -244,9 +245,7 @@ describe('serveClients', () => {
 
   it('shares a server with the application, and ends with the coord', async () => {
     const server = createServer((_request, response) => response.end('page'))
-    server.listen(0, '127.0.0.1')
-    await once(server, 'listening')
-    const { port } = server.address() as AddressInfo
+    const port = await listenOn(server)
     const coord = await joinEnsemble()
     await serveClients(coord, { server, path: '/live' })
     const client = await connect(`ws://127.0.0.1:${port}/live`)

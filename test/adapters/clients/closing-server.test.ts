@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
+import { listenOn } from '../../loopback.ts'
 
 async function listening(): Promise<{ readonly server: Server; readonly url: string }> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  return { server, url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}/coord` }
+  const server = createServer()
+  return { server, url: `ws://127.0.0.1:${await listenOn(server)}/coord` }
 }
 
 describe('an application that closes its server', () => {

@@ -1,18 +1,19 @@
 /** Probes, answered by a server of the application. */
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
-import { type AddressInfo, connect } from 'node:net'
+import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { type Health, health } from 'embedded-coord/adapters/metrics'
 import { createTestEnsemble } from 'embedded-coord/testing'
+import { listenOn } from '../../loopback.ts'
 
 /** The answer to a probe, from a minimal server. */
 async function probe(coord: Coord, name: keyof Health, url = '/'): Promise<{ status: number; text: string }> {
   const server = createServer(health(coord)[name])
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const port = await listenOn(server)
   try {
-    const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${url}`)
+    const response = await fetch(`http://127.0.0.1:${port}${url}`)
     return { status: response.status, text: await response.text() }
   } finally {
     server.closeAllConnections()
@@ -84,8 +85,7 @@ describe('health', () => {
       canStop,
     })
     const server = createServer(mayStop)
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-    const { port } = server.address() as AddressInfo
+    const port = await listenOn(server)
     const socket = connect(port, '127.0.0.1')
     socket.write('GET /?wait=3600 HTTP/1.1\r\nHost: a\r\n\r\n')
     while (asked < 2) await setTimeout(10)

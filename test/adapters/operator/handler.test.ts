@@ -13,7 +13,8 @@ import {
 } from 'embedded-coord/adapters/operator'
 import type { History, JobsView, WorkList } from '../../../adapters/operator/answers.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
-import { portOf, rejectsWith, until } from '../../sockets/fixture.ts'
+import { listenOn } from '../../loopback.ts'
+import { rejectsWith, until } from '../../sockets/fixture.ts'
 
 interface Answer {
   readonly status: number
@@ -69,7 +70,7 @@ describe('the operators’ page', () => {
   /** An application's server, with the page under any path. */
   async function serve(handle: (...args: Parameters<OperatorPage>) => unknown): Promise<string> {
     const server = createServer((request, response) => void handle(request, response))
-    const port = await portOf(server)
+    const port = await listenOn(server)
     closing.push(() => {
       server.close()
       server.closeAllConnections()

@@ -7,7 +7,8 @@ import { Outbox } from '../../../adapters/operator/outbox.ts'
 import type { Answer } from '../../../adapters/operator/respond.ts'
 import type { Timer } from '../../../lib/ports/clock.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
-import { portOf, until } from '../../sockets/fixture.ts'
+import { listenOn } from '../../loopback.ts'
+import { until } from '../../sockets/fixture.ts'
 import { SteppingClock } from '../../stepping-clock.ts'
 
 /** Its timers fire on the test's command. */
@@ -37,7 +38,7 @@ describe('answers to visitors of the operators’ page', () => {
 
   async function serve(answer: (response: ServerResponse) => unknown): Promise<string> {
     const server = createServer((_request, response) => void answer(response))
-    const port = await portOf(server)
+    const port = await listenOn(server)
     closing.push(() => {
       server.close()
       server.closeAllConnections()

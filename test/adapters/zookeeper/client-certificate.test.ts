@@ -6,7 +6,8 @@ import { connect, createServer, type TLSSocket } from 'node:tls'
 import { certifiedIdentities } from '../../../adapters/zookeeper/client-certificate.ts'
 import { subjectOf } from '../../../adapters/zookeeper/distinguished-name.ts'
 import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
-import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
+import { listenOn } from '../../loopback.ts'
 import { fails } from '../../semantics/fixture.ts'
 import { memberTls, strangerTls } from '../certificates.ts'
 
@@ -48,13 +49,6 @@ const subjectOfPem = (pem: string): string => subjectOf(new X509Certificate(pem)
 const { ca, key, cert } = memberTls
 const member = { scheme: 'x509', id: 'CN=member' }
 
-async function served(run: (coord: Coord<string>, port: number) => Promise<void>): Promise<void> {
-  await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
-  const tls = { key, cert, ca, requestCert: true, rejectUnauthorized: false }
-  await using gateway = await serveZooKeeper(coord, { port: 0, tls })
-  await run(coord, gateway.port)
-}
-
 describe('the subject of a certificate', () => {
   it("is written as by Java's X500Principal.getName()", () => {
     const expected = String.raw`OU=multi+CN=client 1,1.2.840.113549.1.9.1=#160f6f7073406578616d706c652e636f6d,2.5.4.5=#13023432,UID=u1,DC=example,OU=\#hash\\back\+plus,OU=\ lead \#and trail\ ,STREET=Main \= 1,O=Acme\, Inc. \<\"x\"\>\;,L=München,ST=Bavaria,C=DE`
@@ -74,23 +68,24 @@ describe('the subject of a certificate', () => {
 
 describe('a client with a certificate', () => {
   it('has its subject as an identity from the beginning', async () => {
-    await served(async (coord, port) => {
-      await coord.create('/orders', 'secret', { acl: [{ ...member, permissions: 'cdrwa' }] })
-      await fails('COORD_NO_AUTH', coord.getData('/orders'))
-      const address = `127.0.0.1:${port}`
-      await using client = await connectZooKeeper(address, { tls: memberTls, valueEncoding: 'utf8' })
-      assert.equal((await client.getData('/orders')).data, 'secret')
-      assert.deepEqual(await client.whoAmI(), [{ scheme: 'ip', id: '127.0.0.1' }, member])
-      await client.create('/orders/1', '', { acl: [{ scheme: 'auth', id: '', permissions: 'r' }] })
-      assert.deepEqual((await client.getAcl('/orders/1')).acl, [{ ...member, permissions: 'r' }])
+    await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
+    const tls = { key, cert, ca, requestCert: true, rejectUnauthorized: false }
+    await using gateway = await serveZooKeeper(coord, { port: 0, tls })
+    await coord.create('/orders', 'secret', { acl: [{ ...member, permissions: 'cdrwa' }] })
+    await fails('COORD_NO_AUTH', coord.getData('/orders'))
+    const address = `127.0.0.1:${gateway.port}`
+    await using client = await connectZooKeeper(address, { tls: memberTls, valueEncoding: 'utf8' })
+    assert.equal((await client.getData('/orders')).data, 'secret')
+    assert.deepEqual(await client.whoAmI(), [{ scheme: 'ip', id: '127.0.0.1' }, member])
+    await client.create('/orders/1', '', { acl: [{ scheme: 'auth', id: '', permissions: 'r' }] })
+    assert.deepEqual((await client.getAcl('/orders/1')).acl, [{ ...member, permissions: 'r' }])
 
-      // Without a certificate signed by the CA, there is no such identity.
-      for (const tls of [{ ca }, { ...strangerTls, ca }]) {
-        await using guest = await connectZooKeeper(address, { tls, valueEncoding: 'utf8' })
-        assert.deepEqual(await guest.whoAmI(), [{ scheme: 'ip', id: '127.0.0.1' }])
-        await fails('COORD_NO_AUTH', guest.getData('/orders'))
-      }
-    })
+    // Without a certificate signed by the CA, there is no such identity.
+    for (const tls of [{ ca }, { ...strangerTls, ca }]) {
+      await using guest = await connectZooKeeper(address, { tls, valueEncoding: 'utf8' })
+      assert.deepEqual(await guest.whoAmI(), [{ scheme: 'ip', id: '127.0.0.1' }])
+      await fails('COORD_NO_AUTH', guest.getData('/orders'))
+    }
   })
 
   it('keeps its identity when it resumes a TLS session', async () => {
@@ -99,8 +94,7 @@ describe('a client with a certificate', () => {
       found.push(socket.isSessionReused(), certifiedIdentities(socket))
       socket.end('.')
     })
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    const { port } = server.address() as { readonly port: number }
+    const port = await listenOn(server)
     const options = { ...memberTls, host: '127.0.0.1', port }
     const first = connect(options as object)
     const [session] = (await once(first, 'session')) as [Buffer]

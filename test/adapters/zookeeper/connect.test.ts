@@ -12,6 +12,7 @@ import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
 import { SystemEntropy } from '../../../lib/runtime/machine/system-entropy.ts'
 import { freePorts } from '../../free-ports.ts'
 import { until } from '../../sockets/fixture.ts'
+import { served } from './served.ts'
 
 /** The clock of a process that is sometimes stopped: time has passed, and no timer has fired. */
 class SleepyClock extends SystemClock {
@@ -111,8 +112,7 @@ describe('our client over the gateway', () => {
   })
 
   it('takes no other node at the same path for its own lock', async () => {
-    await using coord = await joinEnsemble()
-    await using gateway = await serveZooKeeper(coord, { port: 0 })
+    await using gateway = await served()
     await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`)
     const { stat } = await client.createWithStat('/lock')
     await client.delete('/lock')
@@ -122,8 +122,7 @@ describe('our client over the gateway', () => {
   })
 
   it('holds nothing any more when its process wakes up too late, before anything else happens', async () => {
-    const coord = await joinEnsemble()
-    const gateway = await serveZooKeeper(coord, { port: 0 })
+    await using gateway = await served()
     const clock = new SleepyClock()
     let isOpen: (() => void) | undefined
     const opened = new Promise<void>((resolve) => {
@@ -156,8 +155,6 @@ describe('our client over the gateway', () => {
     await session.exists('/').catch(() => {})
     assert.equal(isHeld, false)
     await session.close({ timeoutMs: 10 })
-    await gateway.close()
-    await coord.close()
   })
 
   it('says that a session is lost when its certainty ends, not at the next time that it looks', async () => {
@@ -201,17 +198,13 @@ describe('our client over the gateway', () => {
   })
 
   it('says which request was too long for the server', async () => {
-    const coord = await joinEnsemble()
-    const gateway = await serveZooKeeper(coord, { port: 0 })
-    const client = await connectZooKeeper(`127.0.0.1:${gateway.port}`)
+    await using gateway = await served()
+    await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`)
     await assert.rejects(client.setData('/', new Uint8Array(1_048_575)), {
       code: 'COORD_CONNECTION_LOSS',
       message: /a request had 1048596 bytes, .* jute\.maxbuffer, by default 1048575/,
     })
     await client.setData('/', new Uint8Array(1_000_000))
-    await client.close()
-    await gateway.close()
-    await coord.close()
   })
 
   it('takes its watches and proofs into its next session, however long that takes to be opened', async () => {

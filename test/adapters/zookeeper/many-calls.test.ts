@@ -1,7 +1,6 @@
 /** Thousands of calls at once, over our client for ZooKeeper's servers: no turn of the event loop sends many. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { createServer, type Socket } from 'node:net'
 import { FrameReader, frame } from '../../../adapters/zookeeper/framing.ts'
 import { xids } from '../../../adapters/zookeeper/protocol.ts'
 import { connectResponse, replyHeader } from '../../../adapters/zookeeper/records.ts'
@@ -9,6 +8,7 @@ import { ensembleDoor } from '../../../adapters/zookeeper/server-channel.ts'
 import type { SessionLink } from '../../../lib/ports/session-link.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
 import { SystemEntropy } from '../../../lib/runtime/machine/system-entropy.ts'
+import { listenOn } from '../../loopback.ts'
 
 const noNode = -101
 
@@ -44,10 +44,8 @@ class SlowServer {
   readonly watchedThrough: bigint[] = []
   #answered = 0
 
-  async listen(): Promise<number> {
-    this.#server.listen(0, '127.0.0.1')
-    await once(this.#server, 'listening')
-    return (this.#server.address() as AddressInfo).port
+  listen(): Promise<number> {
+    return listenOn(this.#server)
   }
 
   answer(count: number): void {

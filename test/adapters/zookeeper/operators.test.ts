@@ -27,8 +27,8 @@ async function asked(
   words: readonly FourLetterWord[] | undefined,
   run: (gateway: ZooKeeperGateway, client: ZkClient) => Promise<void>,
 ): Promise<void> {
-  const coord = await joinEnsemble()
-  const gateway = await serveZooKeeper(coord, { port: 0, fourLetterWords: words, admin: { port: 0 } })
+  await using coord = await joinEnsemble()
+  await using gateway = await serveZooKeeper(coord, { port: 0, fourLetterWords: words, admin: { port: 0 } })
   const client = await ZkClient.connect(gateway.port)
   try {
     await client.create('/e', 'data', 1)
@@ -36,8 +36,6 @@ async function asked(
     await run(gateway, client)
   } finally {
     await client.close()
-    await gateway.close()
-    await coord.close()
   }
 }
 
@@ -95,11 +93,11 @@ describe('four-letter words', () => {
   })
 
   it('say where a list is longer than an answer', async () => {
-    const coord = await joinEnsemble()
+    await using coord = await joinEnsemble()
     const paths = Array.from({ length: 10_500 }, (_, index) => `/e${index}`)
     await Promise.all(paths.map((path) => coord.create(path, undefined, { mode: 'ephemeral' })))
     await Promise.all(paths.map((path) => coord.exists(path, { watch: () => {} })))
-    const gateway = await serveZooKeeper(coord, { port: 0, fourLetterWords: all, admin: { port: 0 } })
+    await using gateway = await serveZooKeeper(coord, { port: 0, fourLetterWords: all, admin: { port: 0 } })
     for (const word of ['dump', 'wchc', 'wchp']) {
       const lines = (await ask(gateway.port, word)).trimEnd().split('\n')
       assert.equal(lines.filter((line) => line.includes('/e')).length, 10_000, word)
@@ -107,15 +105,12 @@ describe('four-letter words', () => {
     }
     assert.equal(await ask(gateway.port, 'wchs'), '1 connections watching 10500 paths\nTotal watches:10500\n')
     assert.equal((await command(gateway, 'watches'))[1]['only_the_first'], 10_000)
-    await gateway.close()
-    await coord.close()
   })
 
   it('are checked when they are allowed', async () => {
-    const coord = await joinEnsemble()
+    await using coord = await joinEnsemble()
     const words = ['boom'] as unknown as FourLetterWord[]
     await assert.rejects(serveZooKeeper(coord, { port: 0, fourLetterWords: words }), TypeError)
-    await coord.close()
   })
 })
 

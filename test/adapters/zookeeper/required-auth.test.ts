@@ -1,15 +1,11 @@
 /** A gateway that serves only authenticated clients, as ZooKeeper with `enforce.auth.enabled`. */
 import assert from 'node:assert/strict'
-import {
-  connectZooKeeper,
-  type RequiredAuth,
-  type ServeZooKeeperOptions,
-  serveZooKeeper,
-} from '../../../adapters/zookeeper/index.ts'
+import { connectZooKeeper, type RequiredAuth, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import type { OperationName, RequestOf } from '../../../adapters/zookeeper/operations.ts'
-import { type AuthScheme, type Coord, digestId, joinEnsemble, scryptId } from '../../../lib/index.ts'
+import { type AuthScheme, digestId, joinEnsemble, scryptId } from '../../../lib/index.ts'
 import { fails } from '../../semantics/fixture.ts'
 import { memberTls } from '../certificates.ts'
+import { served } from './served.ts'
 import { bytes, open, ZkClient } from './zk-client.ts'
 
 const authRequired = -124
@@ -20,48 +16,37 @@ const login = (scheme: string, credentials: string): RequestOf<'auth'> => ({
   auth: bytes(credentials),
 })
 
-async function served(
-  options: Partial<ServeZooKeeperOptions>,
-  run: (port: number, coord: Coord) => Promise<void>,
-  authSchemes: AuthScheme[] = [],
-): Promise<void> {
-  await using coord = await joinEnsemble({ authSchemes })
-  await using gateway = await serveZooKeeper(coord, { port: 0, ...options })
-  await run(gateway.port, coord)
-}
-
 describe('a gateway that requires authentication', () => {
   it('refuses every call before it but ping and close, and ends the connection', async () => {
-    await served({ requireAuth: ['digest'] }, async (port, coord) => {
-      await coord.create('/a')
-      const calls: { [K in OperationName]?: RequestOf<K> } = {
-        create: { path: '/b', data: undefined, acl: open, flags: 0 },
-        getData: { path: '/a', watch: true },
-        setData: { path: '/a', data: undefined, version: -1 },
-        delete: { path: '/a', version: -1 },
-        multi: [{ type: 'delete', request: { path: '/a', version: -1 } }],
-        sync: { path: '/' },
-        setWatches: { relativeZxid: 0n, data: ['/a'], exists: [], children: [] },
-        whoAmI: undefined,
-        // Though invalid, it is refused for the same reason.
-        exists: { path: '/\0', watch: false },
-      }
-      for (const [name, request] of Object.entries(calls)) {
-        const client = await ZkClient.connect(port)
-        const pinged = client.request('ping', undefined)
-        const refused = client.request(name as 'sync', request as RequestOf<'sync'>)
-        const unanswered = assert.rejects(client.request('delete', { path: '/a', version: -1 }), name)
-        assert.equal((await pinged).error, 0, name)
-        assert.equal((await refused).error, authRequired, name)
-        await client.ended
-        await unanswered
-      }
-      assert.deepEqual((await coord.getChildren('/')).children, ['a', 'zookeeper'])
-      assert.equal((await coord.exists('/a'))?.version, 0)
+    await using gateway = await served({ requireAuth: ['digest'] })
+    await gateway.coord.create('/a')
+    const calls: { [K in OperationName]?: RequestOf<K> } = {
+      create: { path: '/b', data: undefined, acl: open, flags: 0 },
+      getData: { path: '/a', watch: true },
+      setData: { path: '/a', data: undefined, version: -1 },
+      delete: { path: '/a', version: -1 },
+      multi: [{ type: 'delete', request: { path: '/a', version: -1 } }],
+      sync: { path: '/' },
+      setWatches: { relativeZxid: 0n, data: ['/a'], exists: [], children: [] },
+      whoAmI: undefined,
+      // Though invalid, it is refused for the same reason.
+      exists: { path: '/\0', watch: false },
+    }
+    for (const [name, request] of Object.entries(calls)) {
+      const client = await ZkClient.connect(gateway.port)
+      const pinged = client.request('ping', undefined)
+      const refused = client.request(name as 'sync', request as RequestOf<'sync'>)
+      const unanswered = assert.rejects(client.request('delete', { path: '/a', version: -1 }), name)
+      assert.equal((await pinged).error, 0, name)
+      assert.equal((await refused).error, authRequired, name)
+      await client.ended
+      await unanswered
+    }
+    assert.deepEqual((await gateway.coord.getChildren('/')).children, ['a', 'zookeeper'])
+    assert.equal((await gateway.coord.exists('/a'))?.version, 0)
 
-      const leaving = await ZkClient.connect(port)
-      assert.equal((await leaving.request('closeSession', undefined)).error, 0)
-    })
+    const leaving = await ZkClient.connect(gateway.port)
+    assert.equal((await leaving.request('closeSession', undefined)).error, 0)
   })
 
   it('serves a client from its login on, also if it does not wait for the answer', async () => {
@@ -72,62 +57,60 @@ describe('a gateway that requires authentication', () => {
         return credentials.length > 0 ? ['somebody'] : []
       },
     }
-    const run = async (port: number): Promise<void> => {
-      for (const [scheme, credentials] of [
-        ['digest', 'any:one'],
-        ['slow', 'x'],
-      ] as const) {
-        const client = await ZkClient.connect(port)
-        const answers = [
-          client.request('auth', login(scheme, credentials)),
-          client.request('ping', undefined),
-          client.request('exists', { path: '/', watch: false }),
-          client.request('sync', { path: '/' }),
-        ]
-        const errors = await Promise.all(answers.map(async (answer) => (await answer).error))
-        assert.deepEqual(errors, [0, 0, 0, 0], scheme)
-        await client.close()
-      }
-      const refused = await ZkClient.connect(port)
-      const failed = refused.request('auth', login('slow', ''))
-      const unanswered = assert.rejects(refused.request('sync', { path: '/' }))
-      assert.equal((await failed).error, -115)
-      await unanswered
+    await using coord = await joinEnsemble({ authSchemes: [slow] })
+    await using gateway = await serveZooKeeper(coord, { port: 0, requireAuth: ['digest', 'slow'] })
+    const { port } = gateway
+    for (const [scheme, credentials] of [
+      ['digest', 'any:one'],
+      ['slow', 'x'],
+    ] as const) {
+      const client = await ZkClient.connect(port)
+      const answers = [
+        client.request('auth', login(scheme, credentials)),
+        client.request('ping', undefined),
+        client.request('exists', { path: '/', watch: false }),
+        client.request('sync', { path: '/' }),
+      ]
+      const errors = await Promise.all(answers.map(async (answer) => (await answer).error))
+      assert.deepEqual(errors, [0, 0, 0, 0], scheme)
+      await client.close()
     }
-    await served({ requireAuth: ['digest', 'slow'] }, run, [slow])
+    const refused = await ZkClient.connect(port)
+    const failed = refused.request('auth', login('slow', ''))
+    const unanswered = assert.rejects(refused.request('sync', { path: '/' }))
+    assert.equal((await failed).error, -115)
+    await unanswered
   })
 
   it('serves only the identities that it lists, and the superuser', async () => {
     const ops = { scheme: 'scrypt', id: await scryptId('ops', 'long password') }
     const superDigest = digestId('super', 'secret')
-    await served({ requireAuth: [app, ops], superDigest }, async (port) => {
-      const outcome = async (...logins: [scheme: string, credentials: string][]): Promise<number> => {
-        const client = await ZkClient.connect(port)
-        for (const [scheme, credentials] of logins)
-          assert.equal((await client.request('auth', login(scheme, credentials))).error, 0)
-        const { error } = await client.request('sync', { path: '/' })
-        await client.close()
-        return error
-      }
-      assert.equal(await outcome(['digest', 'app:password']), 0)
-      assert.equal(await outcome(['scrypt', 'ops:long password']), 0)
-      assert.equal(await outcome(['digest', 'super:secret']), 0)
-      assert.equal(await outcome(['digest', 'guest:x'], ['digest', 'app:password']), 0)
-      assert.equal(await outcome(['digest', 'app:guessed']), authRequired)
-      assert.equal(await outcome(['scrypt', 'app:password']), authRequired)
-    })
+    await using gateway = await served({ requireAuth: [app, ops], superDigest })
+    const outcome = async (...logins: [scheme: string, credentials: string][]): Promise<number> => {
+      const client = await ZkClient.connect(gateway.port)
+      for (const [scheme, credentials] of logins)
+        assert.equal((await client.request('auth', login(scheme, credentials))).error, 0)
+      const { error } = await client.request('sync', { path: '/' })
+      await client.close()
+      return error
+    }
+    assert.equal(await outcome(['digest', 'app:password']), 0)
+    assert.equal(await outcome(['scrypt', 'ops:long password']), 0)
+    assert.equal(await outcome(['digest', 'super:secret']), 0)
+    assert.equal(await outcome(['digest', 'guest:x'], ['digest', 'app:password']), 0)
+    assert.equal(await outcome(['digest', 'app:guessed']), authRequired)
+    assert.equal(await outcome(['scrypt', 'app:password']), authRequired)
   })
 
   it('accepts certificates without a login', async () => {
     const { key, cert, ca } = memberTls
     const tls = { key, cert, ca, requestCert: true, rejectUnauthorized: false }
-    await served({ requireAuth: ['x509'], tls }, async (port, coord) => {
-      await using client = await connectZooKeeper(`127.0.0.1:${port}`, { tls: memberTls })
-      await client.create('/a')
-      await using guest = await connectZooKeeper(`127.0.0.1:${port}`, { tls: { ca } })
-      await fails('COORD_AUTH_FAILED', guest.create('/b'))
-      assert.equal(await coord.exists('/b'), undefined)
-    })
+    await using gateway = await served({ requireAuth: ['x509'], tls })
+    await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`, { tls: memberTls })
+    await client.create('/a')
+    await using guest = await connectZooKeeper(`127.0.0.1:${gateway.port}`, { tls: { ca } })
+    await fails('COORD_AUTH_FAILED', guest.create('/b'))
+    assert.equal(await gateway.coord.exists('/b'), undefined)
   })
 
   it('serves connectZooKeeper after addAuth, also on its next connection', async () => {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { frame } from '../../../adapters/zookeeper/framing.ts'
 import { connectResponse, replyHeader, watcherEvent } from '../../../adapters/zookeeper/records.ts'
 import { WireConnection } from '../../../adapters/zookeeper/wire-connection.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
+import { listenOn } from '../../loopback.ts'
 
 /** The xid of notifications. */
 const notification = -1
@@ -26,9 +27,8 @@ describe('a connection to a ZooKeeper server', () => {
           socket.write(Buffer.concat([reply, event]))
         })
       })
-    }).listen(0, '127.0.0.1')
-    await once(server, 'listening')
-    const { port } = server.address() as AddressInfo
+    })
+    const port = await listenOn(server)
     const seen: string[] = []
     await new Promise<void>((resolve) => {
       const connection: WireConnection = new WireConnection(
