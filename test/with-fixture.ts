@@ -1,19 +1,17 @@
-type Run<A extends unknown[]> = (this: Mocha.Context, ...given: A) => unknown
-
 /** Mocha's `it`, with a function that is given something. */
-export type TestWith<A extends unknown[]> = (title: string, run: Run<A>) => Mocha.Test
+export type TestWith<A extends unknown[]> = (title: string, run: (...given: A) => unknown) => Mocha.Test
 
 /**
- * For tests that begin alike: each gets a fixture of its own, which ends with the test. `partOf` gives it a second
- * argument: what of the fixture most of them need.
+ * For tests that begin alike: each gets a fixture of its own, which ends with the test. `part` names a property of the
+ * fixture, which they get as a second argument.
  */
-export function testWith<F extends AsyncDisposable, P = undefined>(
+export function testWith<F extends AsyncDisposable, K extends keyof F = never>(
   open: () => F | Promise<F>,
-  partOf?: (fixture: F) => P,
-): TestWith<[fixture: F, part: P]> {
+  part?: K,
+): TestWith<[F, F[K]]> {
   return (title, run) =>
-    it(title, async function () {
+    it(title, async () => {
       await using fixture = await open()
-      await run.call(this, fixture, partOf?.(fixture) as P)
+      await run(fixture, (part === undefined ? undefined : fixture[part]) as F[K])
     })
 }

@@ -22,6 +22,7 @@ import type { Connection, Listener, Transport, TransportLimits } from '../../lib
 import { type TransportFixture, transportSuite } from '../../lib/suites/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { listenOn, portOf } from '../loopback.ts'
+import { testWith } from '../with-fixture.ts'
 import { memberTls, strangerTls } from './certificates.ts'
 import { byCommonName, byDnsName, byHostName, byWildcard } from './named-certificates.ts'
 
@@ -31,6 +32,8 @@ const [unused] = await freePorts(1)
 const limits: TransportLimits = { frameBytesMax: 64 * 1024, dialTimeoutMs: 2_000 }
 const never = new AbortController().signal
 const silent = { frame: () => {}, closed: () => {} }
+
+const test = testWith(() => listenerOf())
 
 describe('transport-websocket', () => {
   describe('on a port of its own', () => {
@@ -132,30 +135,26 @@ function addressTests(): void {
 }
 
 function entranceTests(): void {
-  it('no request with an Origin, whatever it says', async () => {
-    await using listener = await listenerOf()
+  test('no request with an Origin, whatever it says', async (listener) => {
     for (const origin of ['https://evil.example', new URL(listener.address).origin, 'null']) {
       assert.equal(await statusOf(listener.address, ['embedded-coord'], { origin }), 403)
     }
     assert.equal(listener.accepted.length, 0)
   })
 
-  it('nobody without the subprotocol', async () => {
-    await using listener = await listenerOf()
+  test('nobody without the subprotocol', async (listener) => {
     assert.equal(await statusOf(listener.address, []), 400)
     assert.equal(await statusOf(listener.address, ['mqtt']), 400)
     assert.equal(await statusOf(listener.address, ['embedded-coord-2']), 400)
     assert.equal(listener.accepted.length, 0)
   })
 
-  it('nobody on another path', async () => {
-    await using listener = await listenerOf()
+  test('nobody on another path', async (listener) => {
     assert.equal(await statusOf(`${listener.address}/x`, ['embedded-coord']), 404)
     assert.equal(await statusOf(listener.address.replace('/embedded-coord', '/'), ['embedded-coord']), 404)
   })
 
-  it('a plain request learns what the port is', async () => {
-    await using listener = await listenerOf()
+  test('a plain request learns what the port is', async (listener) => {
     const { status, body } = await httpGet(listener.address.replace('ws:', 'http:'))
     assert.equal(status, 426)
     assert.match(body, /embedded-coord/)
@@ -171,8 +170,7 @@ function entranceTests(): void {
     ],
     ['headers without end', Buffer.from(`GET / HTTP/1.1\r\nX: ${'x'.repeat(100_000)}`)],
   ] as const) {
-    it(`${name} closes the socket, and the listener goes on`, async () => {
-      await using listener = await listenerOf()
+    test(`${name} closes the socket, and the listener goes on`, async (listener) => {
       const socket = tcpConnect(listener)
       socket.end(garbage)
       await once(socket, 'close')
@@ -186,8 +184,7 @@ function entranceTests(): void {
     await once(tcpConnect(listener), 'close')
   })
 
-  it('garbage after the handshake closes the connection', async () => {
-    await using listener = await listenerOf()
+  test('garbage after the handshake closes the connection', async (listener) => {
     const socket = tcpConnect(listener)
     socket.write(
       upgradeRequest({
@@ -201,8 +198,7 @@ function entranceTests(): void {
     assert.match(await reasonAt(listener), /RSV/)
   })
 
-  it('no compression is agreed on', async () => {
-    await using listener = await listenerOf()
+  test('no compression is agreed on', async (listener) => {
     const client = await clientOf(listener, { perMessageDeflate: true })
     assert.equal(client.extensions, '')
     client.terminate()
@@ -210,8 +206,7 @@ function entranceTests(): void {
 }
 
 function connectionTests(): void {
-  it('a text frame closes it', async () => {
-    await using listener = await listenerOf()
+  test('a text frame closes it', async (listener) => {
     const client = await clientOf(listener)
     client.send('text')
     client.send(Buffer.from('too late'))
@@ -222,8 +217,7 @@ function connectionTests(): void {
     assert.equal(listener.accepted[0]?.reason, 'the other side sent a text frame')
   })
 
-  it('an oversized frame closes it before it is read', async () => {
-    await using listener = await listenerOf()
+  test('an oversized frame closes it before it is read', async (listener) => {
     const client = await clientOf(listener)
     client.send(new Uint8Array(limits.frameBytesMax + 1))
     const [code] = await once(client, 'close')
@@ -231,8 +225,7 @@ function connectionTests(): void {
     assert.match(await reasonAt(listener), /Max payload size exceeded/)
   })
 
-  it('a frame in a thousand fragments closes it', async () => {
-    await using listener = await listenerOf()
+  test('a frame in a thousand fragments closes it', async (listener) => {
     const client = await clientOf(listener)
     for (let index = 0; index < 1_000; index += 1) client.send(new Uint8Array(1), { fin: false })
     const [code] = await once(client, 'close')
@@ -240,22 +233,19 @@ function connectionTests(): void {
     assert.deepEqual(listener.accepted[0]?.frames, [])
   })
 
-  it('a broken socket is told as such', async () => {
-    await using listener = await listenerOf()
+  test('a broken socket is told as such', async (listener) => {
     const client = await clientOf(listener)
     client.terminate()
     assert.equal(await reasonAt(listener), 'the connection broke')
   })
 
-  it('the other side’s reason is told, without control characters', async () => {
-    await using listener = await listenerOf()
+  test('the other side’s reason is told, without control characters', async (listener) => {
     const client = await clientOf(listener)
     client.close(1000, 'no\u001b[31m more\n')
     assert.equal(await reasonAt(listener), 'closed by the other side: no [31m more ')
   })
 
-  it('a long reason is cut at a whole character', async () => {
-    await using listener = await listenerOf()
+  test('a long reason is cut at a whole character', async (listener) => {
     await using transport = transportOf()
     const connection = await transport.dial(listener.address, limits, never)
     connection.open(silent)
@@ -263,8 +253,7 @@ function connectionTests(): void {
     assert.equal(await reasonAt(listener), `closed by the other side: x${'é'.repeat(61)}`)
   })
 
-  it('a side that does not take leave is not waited for', async () => {
-    await using listener = await listenerOf()
+  test('a side that does not take leave is not waited for', async (listener) => {
     const client = await clientOf(listener)
     client.pause()
     await until(() => listener.accepted.length === 1)
@@ -288,8 +277,7 @@ function connectionTests(): void {
     client.terminate()
   })
 
-  it('a side that sends pings faster than their answers leave is dropped', async () => {
-    await using listener = await listenerOf()
+  test('a side that sends pings faster than their answers leave is dropped', async (listener) => {
     const client = await clientOf(listener)
     const closed = once(client, 'close')
     for (let count = 0; count < 1_000; count += 1) client.ping('x'.repeat(125))
@@ -297,8 +285,7 @@ function connectionTests(): void {
     await reasonAt(listener)
   })
 
-  it('a ping is answered', async () => {
-    await using listener = await listenerOf()
+  test('a ping is answered', async (listener) => {
     const client = await clientOf(listener)
     client.ping()
     await once(client, 'pong')
@@ -603,8 +590,7 @@ function tlsTests(): void {
 }
 
 function listenTests(): void {
-  it('an address in use names itself', async () => {
-    await using listener = await listenerOf()
+  test('an address in use names itself', async (listener) => {
     const { port } = new URL(listener.address)
     const transport = webSocketTransport({ listen: { port: Number(port) } })
     await assert.rejects(

@@ -4,6 +4,7 @@ import type { Coord, Session } from '../../lib/index.ts'
 import * as recipes from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
 
 const odd = (value: unknown): never => value as never
 
@@ -73,10 +74,10 @@ const misuses: Record<string, (coord: Coord) => Promise<unknown>> = {
   'recipes.counter': (coord) => recipes.counter(coord, '/c').add(Number.NaN),
 }
 
+const test = testWith(() => createTestEnsemble({ size: 1 }), 'coords')
+
 describe('misuse', () => {
-  it('rejects with a TypeError or RangeError, throws nothing at once, and nothing is sent', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('rejects with a TypeError or RangeError, throws nothing at once, and nothing is sent', async (ensemble, [a]) => {
     const { lastZxid } = a.member
     for (const [name, misuse] of Object.entries(misuses)) {
       let promise: Promise<unknown> | undefined
@@ -97,9 +98,7 @@ describe('misuse', () => {
 })
 
 describe('whatever holds a bigint', () => {
-  it('can be logged and sent', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('can be logged and sent', async (ensemble, [a]) => {
     await a.queue('/q').put(new Uint8Array(1))
     const told: unknown[] = []
     a.elect('/e', { onElected: (term) => told.push(term), onLeader: (leader) => leader && told.push(leader) })
@@ -120,8 +119,7 @@ describe('whatever holds a bigint', () => {
 })
 
 describe('the listeners of a session', () => {
-  it('are the application’s: many recipes add none to them', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
+  test('are the application’s: many recipes add none to them', async (ensemble) => {
     const session = await ensemble.until(ensemble.coords[0].openSession())
     const warnings = await warningsDuring(async () => {
       const waits = Array.from({ length: 20 }, () => recipes.lock(session, '/l', { timeoutMs: 100 }).catch(() => {}))
@@ -131,9 +129,7 @@ describe('the listeners of a session', () => {
     assert.equal(session.listenerCount('state'), 0)
   })
 
-  it('may all be removed: a client renews its session all the same', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('may all be removed: a client renews its session all the same', async (ensemble, [a]) => {
     const { id } = a.session
     a.session.removeAllListeners()
     ensemble.expireSession(a)
@@ -206,9 +202,7 @@ describe('what stays a risk', () => {
 })
 
 describe('a coord that closes', () => {
-  it('waits for the tasks that its workers do', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('waits for the tasks that its workers do', async (ensemble, [a]) => {
     let settled = false
     const jobs = a.workers('/w')
     await ensemble.until(

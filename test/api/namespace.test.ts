@@ -5,15 +5,16 @@ import type { Hosting } from '../../lib/ports/hosting.ts'
 import * as recipes from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
+import { testWith } from '../with-fixture.ts'
 
 const watchesAt = (coord: Coord): number =>
   [...(coord as unknown as { readonly hosting: Hosting }).hosting.watches()].length
 
+const test = testWith(() => createTestEnsemble({ size: 1 }), 'coords')
+
 describe('a namespace that is closed', () => {
   for (const path of ['/orders', '/']) {
-    it(`of ${path}: its watches are gone, those of others are not`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1 })
-      const [a] = ensemble.coords
+    test(`of ${path}: its watches are gone, those of others are not`, async (ensemble, [a]) => {
       await a.create('/orders')
       const orders = a.namespace(path)
       const heard: string[] = []
@@ -32,9 +33,7 @@ describe('a namespace that is closed', () => {
     })
   }
 
-  it('takes the watches of namespaces in it along', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('takes the watches of namespaces in it along', async (ensemble, [a]) => {
     const orders = a.namespace('/orders')
     const inner = orders.namespace('/new')
     const heard: string[] = []
@@ -46,9 +45,7 @@ describe('a namespace that is closed', () => {
     assert.deepEqual([heard, watchesAt(a)], [[], 0])
   })
 
-  it('calls no other listener of the event on which it was closed', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('calls no other listener of the event on which it was closed', async (ensemble, [a]) => {
     const orders = a.namespace('/orders')
     const heard: number[] = []
     for (const number of [1, 2, 3]) {
@@ -63,9 +60,7 @@ describe('a namespace that is closed', () => {
     assert.deepEqual(heard, [1])
   })
 
-  it('ends the loops over its streams, and leaves none at the member', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('ends the loops over its streams, and leaves none at the member', async (ensemble, [a]) => {
     await a.create('/orders')
     const orders = a.namespace('/orders')
     const heard: string[] = []
@@ -81,9 +76,7 @@ describe('a namespace that is closed', () => {
     assert.deepEqual(heard, ['created', 'synced', 'end'])
   })
 
-  it('gives back what is held by it, and what it took from a queue', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('gives back what is held by it, and what it took from a queue', async (ensemble, [a]) => {
     const orders = a.namespace('/orders')
     await a.queue('/orders/jobs').put(new Uint8Array(1))
     const lock = await ensemble.until(orders.lock('/lock'))
@@ -98,9 +91,7 @@ describe('a namespace that is closed', () => {
     assert.equal((await ensemble.until(a.queue('/orders/jobs').take())).attempt, 2)
   })
 
-  it('says so, to its listeners and to whoever waits, also where a callback never settles', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('says so, to its listeners and to whoever waits, also where a callback never settles', async (ensemble, [a]) => {
     await a.lock('/orders/taken')
     const orders = a.namespace('/orders')
     const states: string[] = []
@@ -113,9 +104,7 @@ describe('a namespace that is closed', () => {
     assert.deepEqual([states, orders.state, a.state], [['connected → closed', 'closed'], 'closed', 'connected'])
   })
 
-  it('makes no more calls, by itself or by a recipe that was made before', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('makes no more calls, by itself or by a recipe that was made before', async (ensemble, [a]) => {
     const orders = a.namespace('/orders')
     const [queue, counter, semaphore, names] = [
       orders.queue('/q'),
@@ -182,9 +171,7 @@ describe('a session of a namespace', () => {
     await rejectsWith('COORD_NODE_EXISTS', app.create('/orders/guarded'))
   })
 
-  it('opens also where its path may not be read without a proof', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('opens also where its path may not be read without a proof', async (ensemble, [a]) => {
     await a.addAuth('digest', 'ann:secret')
     const acl = [{ scheme: 'auth', id: '', permissions: 'cdrwa' }]
     await a.create('/private', new Uint8Array(1), { acl })

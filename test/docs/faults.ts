@@ -6,7 +6,7 @@ import { root, textOf } from './pages.ts'
 const id = '(?:LG|SY|VO|MB)\\d+'
 const ids = `${id}(?:, ${id})*`
 const row = new RegExp(`^\\| (${id}) \\| ([^|]+) \\|.*$`, 'gm')
-const titled = new RegExp(`(?:\\bit\\(|\\w: )\\s*(?<quote>['\`])(?<ids>${ids}): (?<title>.*?)\\k<quote>`, 'g')
+const titled = new RegExp(`(?:\\b(?:it|test)\\(|\\w: )\\s*(?<quote>['\`])(?<ids>${ids}): (?<title>.*?)\\k<quote>`, 'g')
 const scenario = new RegExp(`\\bshows: '(?<ids>${ids})',\\s+title:\\s+'(?<title>.*)'`, 'g')
 
 export const faultsIn = (page: string): string[] => [...page.matchAll(row)].map(([, fault = '']) => fault)

@@ -5,11 +5,14 @@ import type { LeaderView, ServiceInstance } from '../../lib/recipes/index.ts'
 import { createTestEnsemble, joinEnsemble } from '../places/place.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { uncaughtDuring, warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
+
+const test = testWith(() => createTestEnsemble({ size: 1 }), 'coords')
 
 describe('a function of the application that throws', () => {
-  it('a filter of services: the instance is not listed, the others are, and the process is told', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('a filter of services: the instance is not listed, the others are, and the process is told', async (ensemble, [
+    a,
+  ]) => {
     await a.services.register('api', { address: 'good', port: 1 })
     await a.services.register('api', { address: 'bad', port: 2 })
     const filter = ({ address }: ServiceInstance): boolean => {
@@ -50,9 +53,9 @@ describe('a function of the application that throws', () => {
     assert.equal(caught.length, 1)
   })
 
-  it('onElected, a job or a task: without a listener of `failed` the process prints a warning', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('onElected, a job or a task: without a listener of `failed` the process prints a warning', async (ensemble, [
+    a,
+  ]) => {
     const fail = (): never => {
       throw new Error('of the application')
     }
@@ -75,9 +78,7 @@ describe('a function of the application that throws', () => {
       )
   })
 
-  it('says nothing of a lock that was lost, and leaves the error to who listens', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('says nothing of a lock that was lost, and leaves the error to who listens', async (ensemble, [a]) => {
     const failures: unknown[] = []
     const warnings = await warningsDuring(async () => {
       a.singleton('one', async (term) => {
@@ -96,9 +97,7 @@ describe('a function of the application that throws', () => {
 })
 
 describe('the data of a candidate', () => {
-  it('that does not encode is misuse, at once', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('that does not encode is misuse, at once', async (ensemble, [a]) => {
     const onElected = (): void => undefined
     assert.throws(() => a.elect('/e', { onElected, data: 'text' as never }), /set valueEncoding/)
     assert.throws(() => a.elect('/e', { onElected, onLeader: 'text' as never }), /onLeader must be a function/)
@@ -106,9 +105,7 @@ describe('the data of a candidate', () => {
     assert.equal(await a.exists('/e'), undefined)
   })
 
-  it('that does not decode leaves its leader without data', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('that does not decode leaves its leader without data', async (ensemble, [a]) => {
     a.elect('/e', { data: new Uint8Array([0xff]), onElected: () => undefined })
     await ensemble.advance(10)
     const heard: (LeaderView<string> | undefined)[] = []
@@ -199,9 +196,7 @@ describe('what a recipe cannot do any more', () => {
 })
 
 describe('a schedule whose times are all in the past or impossible', () => {
-  it('is reported when it begins, since nothing else would show it', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('is reported when it begins, since nothing else would show it', async (_, [a]) => {
     const warnings = await warningsDuring(async () => {
       for (const [name, times] of Object.entries({ impossible: '0 0 30 2 *', possible: '0 0 29 2 *' }))
         a.schedule(name, times, () => {})

@@ -7,6 +7,7 @@ import type { TestEnsemble } from '../../lib/testing/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
 
 const open = <const S extends number>(size: S, seed = 1) => createTestEnsemble({ size, seed, valueEncoding: 'json' })
 type Ensemble = Pick<TestEnsemble, 'until' | 'sleep' | 'now'>
@@ -32,6 +33,8 @@ async function recorder(
   return { begun, at, worker: await ensemble.until(coord.jobs('mails').work(work, options)) }
 }
 
+const test = testWith(() => open(1), 'coords')
+
 describe('the id of a job', () => {
   it('is taken while it waits or runs, and for idKeptMs', async () => {
     await using ensemble = await open(2)
@@ -51,9 +54,7 @@ describe('the id of a job', () => {
     assert.equal(await ensemble.until((await submit(ensemble, a, 6, event)).result()), 6)
   })
 
-  it('may be that of an earlier job that was to start before', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('may be that of an earlier job that was to start before', async (ensemble, [a]) => {
     const { begun } = await recorder(ensemble, a, 10)
     for (const delayMs of [5_000, 10_000]) {
       await ensemble.until(a.jobs('mails').job('later').cancel())
@@ -64,9 +65,7 @@ describe('the id of a job', () => {
     assert.deepEqual([begun, warnings], [[10_000], []])
   })
 
-  it('is free again when the job was given up', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('is free again when the job was given up', async (ensemble, [a]) => {
     const fail = (value: unknown, run: JobRun): unknown => {
       if (value !== 'bad') return value
       run.retryInMs = Number.POSITIVE_INFINITY
@@ -86,9 +85,7 @@ describe('the id of a job', () => {
     assert.deepEqual(await ensemble.until(a.jobs('mails').failed()), [])
   })
 
-  it('lets a later value replace an earlier one', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('lets a later value replace an earlier one', async (ensemble, [a]) => {
     const replace = { id: 'index', replace: true, delayMs: 1_000 }
     const began = ensemble.now
     const first = await submit(ensemble, a, 1, replace)
@@ -113,9 +110,9 @@ describe('the id of a job', () => {
 })
 
 describe('the order of jobs', () => {
-  it('is that of the submissions; groups take turns, and within a group the least priority is first', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('is that of the submissions; groups take turns, and within a group the least priority is first', async (ensemble, [
+    a,
+  ]) => {
     for (const value of ['a1', 'a2', 'a3', 'a4']) await submit(ensemble, a, value, { group: 'a' })
     await submit(ensemble, a, 'a0', { group: 'a', priority: -1 })
     for (const value of ['b1', 'b2']) await submit(ensemble, a, value, { group: 'b' })
@@ -179,17 +176,14 @@ describe('limits of jobs', () => {
     assert.deepEqual([most.get('all'), most.get('a')], [5, 3])
   })
 
-  it('refuse the next job where 100,000 wait', async () => {
-    await using ensemble = await open(1)
+  test('refuse the next job where 100,000 wait', async (ensemble) => {
     const host = ensemble.coords[0].recipeContext()
     const session = { exists: () => Promise.resolve({ numChildren: 100_000 }) }
     const full = Object.create(host, { session: { value: session } }) as typeof host
     await rejectsWith('COORD_QUOTA_EXCEEDED', new Jobs(full, 'mails').submit(1))
   })
 
-  it('do not come from quotas: a job that was submitted runs, and its result is kept', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('do not come from quotas: a job that was submitted runs, and its result is kept', async (ensemble, [a]) => {
     const { begun } = await recorder(ensemble, a, 10)
     const job = await submit(ensemble, a, 1, { delayMs: 1_000 })
     await ensemble.until(a.setQuota('/jobs', { hardCount: 0 }))
@@ -197,9 +191,7 @@ describe('limits of jobs', () => {
     assert.deepEqual(begun, [1])
   })
 
-  it('of a quota hold for submissions', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('of a quota hold for submissions', async (ensemble, [a]) => {
     await submit(ensemble, a, 1)
     await ensemble.until(a.setQuota('/jobs', { hardCount: 10 }))
     const jobs = Array.from({ length: 20 }, (_, index) =>
@@ -210,9 +202,7 @@ describe('limits of jobs', () => {
     assert.equal((await ensemble.until(a.getQuota('/jobs')))?.used.count, 10)
   })
 
-  it('of time make a run a failure', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('of time make a run a failure', async (ensemble, [a]) => {
     let aborted = 0
     const slow = (_: unknown, { signal }: JobRun): Promise<void> =>
       new Promise((resolve) =>
@@ -252,8 +242,7 @@ describe('a pause of jobs', () => {
 })
 
 describe('misuse of jobs', () => {
-  it('is told at once', async () => {
-    await using ensemble = await open(1)
+  test('is told at once', async (ensemble) => {
     const jobs = ensemble.coords[0].jobs('mails')
     const wrong: readonly [SubmitJobOptions, typeof TypeError | typeof RangeError][] = [
       [{ replace: true }, TypeError],

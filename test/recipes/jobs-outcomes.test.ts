@@ -4,8 +4,11 @@ import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
 
 const open = <const S extends number>(size: S) => createTestEnsemble({ size, valueEncoding: 'json' })
+
+const test = testWith(() => open(1), 'coords')
 
 describe('the outcome of a job', () => {
   it('is not known after an outage that took longer than its result is kept; that is no failure', async () => {
@@ -21,9 +24,7 @@ describe('the outcome of a job', () => {
     await ensemble.until(result)
   })
 
-  it('says when it was cancelled', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('says when it was cancelled', async (ensemble, [a]) => {
     const job = await ensemble.until(a.jobs('mails').submit(1))
     const result = assert.rejects(job.result(), { code: 'COORD_JOB_FAILED', message: /cancelled/ })
     await ensemble.until(job.cancel())
@@ -31,9 +32,7 @@ describe('the outcome of a job', () => {
     assert.equal(await ensemble.until(job.status()), undefined)
   })
 
-  it('is that of the job, not of the last one with its id', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('is that of the job, not of the last one with its id', async (ensemble, [a]) => {
     const worker = await ensemble.until(
       a.jobs<number>('reports').work(
         (value) => {
@@ -122,9 +121,7 @@ describe('the outcome of a job', () => {
 })
 
 describe('submissions', () => {
-  it('that are made together start in their order, also with ids of their own', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('that are made together start in their order, also with ids of their own', async (ensemble, [a]) => {
     const order: number[] = []
     await ensemble.until(a.jobs<number>('mails').work((value) => void order.push(value)))
     const values = Array.from({ length: 250 }, (_, index) => index)
@@ -134,9 +131,7 @@ describe('submissions', () => {
     assert.deepEqual(order, values)
   })
 
-  it('with an id that is too long are refused, and no others with them', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('with an id that is too long are refused, and no others with them', async (ensemble, [a]) => {
     const tooLong = assert.rejects(a.jobs('mails').submit(1, { id: 'x'.repeat(70_000) }), { code: 'COORD_TOO_LARGE' })
     const others = Array.from({ length: 100 }, (_, index) =>
       a.jobs('mails').submit(1, { id: `${index}`.padEnd(15_000, 'x') }),
@@ -144,9 +139,7 @@ describe('submissions', () => {
     await ensemble.until(Promise.all([tooLong, ...others]))
   })
 
-  it('of other programs end, whatever time they want their results to be kept', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('of other programs end, whatever time they want their results to be kept', async (ensemble, [a]) => {
     await ensemble.until(a.jobs('mails').work(() => 1))
     await ensemble.until(a.jobs('mails').submit(1))
     for (const keptMs of [-5, 0.5, 'a', 1e15, null]) {
@@ -157,9 +150,7 @@ describe('submissions', () => {
     }
   })
 
-  it('of too large values say how large they are', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('of too large values say how large they are', async (_, [a]) => {
     for (const value of ['x'.repeat(3_000_000), { pages: ['x'.repeat(3_000_000)] }]) {
       const size = { code: 'COORD_TOO_LARGE', message: /\b30000\d\d bytes/ }
       await assert.rejects(a.jobs('reports').submit(value), size)
@@ -167,8 +158,7 @@ describe('submissions', () => {
     }
   })
 
-  it('say whether the job is new', async () => {
-    await using ensemble = await open(1)
+  test('say whether the job is new', async (ensemble) => {
     const jobs = ensemble.coords[0].jobs('mails')
     const news = []
     for (const options of [{}, {}, { replace: true }])
@@ -195,9 +185,7 @@ describe('submissions', () => {
 })
 
 describe('the limit of a group', () => {
-  it('does not concern jobs without a group', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('does not concern jobs without a group', async (ensemble, [a]) => {
     let running = 0
     const work = (): Promise<void> => {
       running += 1

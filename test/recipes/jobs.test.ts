@@ -5,6 +5,7 @@ import type { JobRun, JobWorkOptions, Worker } from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
 
 const open = <const S extends number>(size: S, seed = 1) => createTestEnsemble({ size, seed, valueEncoding: 'json' })
 
@@ -23,6 +24,8 @@ const aborted = (signal: AbortSignal): Promise<void> =>
   })
 
 const never = (): Promise<never> => new Promise(() => {})
+
+const test = testWith(() => open(2), 'coords')
 
 describe('jobs', () => {
   it('run once each, in whichever process has room, and give their result to whoever asks', async () => {
@@ -119,9 +122,7 @@ describe('jobs', () => {
     assert.equal(runs, 0)
   })
 
-  it('that run end when their worker closes, and new ones wait for the next one', async () => {
-    await using ensemble = await open(2)
-    const [a, b] = ensemble.coords
+  test('that run end when their worker closes, and new ones wait for the next one', async (ensemble, [a, b]) => {
     const begun: unknown[] = []
     const work = async (value: unknown): Promise<unknown> => {
       begun.push(value)
@@ -146,9 +147,7 @@ describe('jobs', () => {
     assert.deepEqual(begun, [1, 2, 3])
   })
 
-  it('that are stopped by a closing worker are not failures', async () => {
-    await using ensemble = await open(2)
-    const [a, b] = ensemble.coords
+  test('that are stopped by a closing worker are not failures', async (ensemble, [a, b]) => {
     const worker = await ensemble.until(start(a, (_, run) => aborted(run.signal), { attempts: 1, graceMs: 100 }))
     const job = await ensemble.until(b.jobs('mails').submit(1))
     await ensemble.advance(100)
@@ -158,9 +157,7 @@ describe('jobs', () => {
     assert.equal(await ensemble.until(job.result()), 1)
   })
 
-  it('report what they do, and stop when they are cancelled', async () => {
-    await using ensemble = await open(2)
-    const [a, b] = ensemble.coords
+  test('report what they do, and stop when they are cancelled', async (ensemble, [a, b]) => {
     const settled: unknown[] = []
     await ensemble.until(
       start(a, async (value, run) => {
@@ -190,8 +187,7 @@ describe('jobs', () => {
     assert.equal((await ensemble.until(again.status()))?.state, 'running')
   })
 
-  it('wait for an earlier one with their id that still runs, though another process has room', async () => {
-    await using ensemble = await open(2)
+  test('wait for an earlier one with their id that still runs, though another process has room', async (ensemble) => {
     const running: unknown[] = []
     const work = async (value: unknown, run: JobRun): Promise<void> => {
       running.push(value)
@@ -211,9 +207,7 @@ describe('jobs', () => {
     assert.deepEqual(running, [2])
   })
 
-  it('start although the process that assigns them is blocked', async () => {
-    await using ensemble = await open(2)
-    const [a, b] = ensemble.coords
+  test('start although the process that assigns them is blocked', async (ensemble, [a, b]) => {
     const data = { name: 'stuck', pid: 1, answers: true }
     const options = { mode: 'ephemeral-sequential', parents: true } as const
     await ensemble.until(b.create(`/jobs/mails/masters/${'0'.repeat(32)}-`, data, options))

@@ -1,11 +1,12 @@
 /** Items of a queue that become due later, and items that are removed by their id. */
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../places/place.ts'
+import { testWith } from '../with-fixture.ts'
+
+const test = testWith(() => createTestEnsemble({ size: 3, valueEncoding: 'utf8' }), 'coords')
 
 describe('an item with a delay', () => {
-  it('is given to a consumer that waits as soon as it is due, and not before', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-    const [a, b] = ensemble.coords
+  test('is given to a consumer that waits as soon as it is due, and not before', async (ensemble, [a, b]) => {
     const began = ensemble.now
     const taken: unknown[] = []
     const consume = async (): Promise<void> => {
@@ -29,9 +30,7 @@ describe('an item with a delay', () => {
     ])
   })
 
-  it('comes before what waits already, and keeps its priority', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-    const [a, b] = ensemble.coords
+  test('comes before what waits already, and keeps its priority', async (ensemble, [a, b]) => {
     const queue = a.priorityQueue('/jobs')
     for (const [value, priority, delayMs] of [
       ['late', 5, 0],
@@ -50,8 +49,7 @@ describe('an item with a delay', () => {
     assert.deepEqual(values, ['urgent', 'due', 'late'])
   })
 
-  it('is not due early because the clock of one consumer is ahead', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
+  test('is not due early because the clock of one consumer is ahead', async (ensemble) => {
     const follower = ensemble.coords.find(({ member }) => member.role !== 'leader') ?? assert.fail('no follower')
     await ensemble.until(follower.queue('/mails').put('in two minutes', { delayMs: 120_000 }))
     ensemble.jumpWallClock(follower, 86_400_000)
@@ -78,9 +76,7 @@ describe('an item with a delay', () => {
 })
 
 describe('the id of an item', () => {
-  it('removes it while no consumer has it, and no other item ever', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-    const [a, b] = ensemble.coords
+  test('removes it while no consumer has it, and no other item ever', async (ensemble, [a, b]) => {
     const queue = a.queue('/jobs')
     const [one, two, three] = [
       await ensemble.until(queue.put('one')),
@@ -102,9 +98,7 @@ describe('the id of an item', () => {
     await assert.rejects(queue.remove('one'), { name: 'TypeError', message: /id that put resolved with/ })
   })
 
-  it('is the same for a delayed item when it has become due', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-    const [a, b] = ensemble.coords
+  test('is the same for a delayed item when it has become due', async (ensemble, [a, b]) => {
     const ids = new Map<string, string>()
     for (const value of ['early', 'due', 'taken'])
       ids.set(value, await ensemble.until(a.priorityQueue('/jobs').put(value, { delayMs: 1000, priority: 3 })))

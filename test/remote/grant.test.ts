@@ -5,7 +5,7 @@ import type { Coord } from '../../lib/coord/coord.ts'
 import type { Zxid } from '../../lib/core/zab/zxid.ts'
 import { digestId } from '../../lib/index.ts'
 import { everything, type Grant, refusedPath } from '../../lib/remote/grant.ts'
-import { Ensemble } from '../semantics/fixture.ts'
+import { Ensemble, test } from '../semantics/fixture.ts'
 import { Fleet } from './fleet.ts'
 import { HandClient } from './hand-client.ts'
 
@@ -38,9 +38,7 @@ async function outcomes(ensemble: Ensemble, operations: readonly object[]): Prom
 }
 
 describe('a client that is confined to a part of the tree', () => {
-  it('changes nothing beside its root, and neither the root’s ACL nor its mode', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('changes nothing beside its root, and neither the root’s ACL nor its mode', async (ensemble, coord) => {
     await coord.create('/tenants/a', 'own', { parents: true })
     await coord.create('/tenants/ab')
     const before = ensemble.treeOf()
@@ -86,9 +84,7 @@ describe('a client that is confined to a part of the tree', () => {
     }
   })
 
-  it('finds it again if the application has deleted it', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('finds it again if the application has deleted it', async (ensemble, coord) => {
     const client = await greeted(ensemble)
     const open = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
     for (const cxid of [1, 2]) {
@@ -100,9 +96,7 @@ describe('a client that is confined to a part of the tree', () => {
     }
   })
 
-  it('does not create it while an operator deletes it: what is on its way fails', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('does not create it while an operator deletes it: what is on its way fails', async (ensemble, coord) => {
     const calls = {
       'a node with missing parents': create(`${grant.root}/x`, { parents: true, acl }),
       'the root': create(grant.root, { acl }),
@@ -204,9 +198,7 @@ describe('the folder of a client', () => {
 })
 
 describe('a client that creates the limits of a quota itself', () => {
-  it('does not leave the application’s quota, also where it sends no data', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('does not leave the application’s quota, also where it sends no data', async (ensemble, coord) => {
     await coord.create('/tenants/a/x', 'own', { parents: true })
     await coord.setQuota('/tenants', { hardCount: 4 })
     const { data: _, ...limits } = create('/zookeeper/quota/tenants/a/x/zookeeper_limits', { parents: true })

@@ -12,7 +12,7 @@ import { RemoteHost } from '../../lib/remote/remote-host.ts'
 import { defaultServedLimits } from '../../lib/remote/serving.ts'
 import { encodeValue } from '../../lib/remote/value-bytes.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
-import { Ensemble } from '../semantics/fixture.ts'
+import { Ensemble, test } from '../semantics/fixture.ts'
 import { HandClient } from './hand-client.ts'
 
 const grant = { root: '', access: 'write', identities: [], address: '192.0.2.7' } as const
@@ -36,8 +36,7 @@ async function greeted(ensemble: Ensemble, opening?: object): Promise<HandClient
 }
 
 describe('a client that speaks the protocol by hand', () => {
-  it('chooses nothing of its session but what the protocol offers', async () => {
-    await using ensemble = await Ensemble.start()
+  test('chooses nothing of its session but what the protocol offers', async (ensemble) => {
     await ensemble.coord.create('/own', 'x', { acl: [{ scheme: 'digest', id: 'ann:hash', permissions: 'cdrwa' }] })
     const client = await greeted(ensemble, {
       superDigest: digestId('eve', 'pw'),
@@ -74,8 +73,7 @@ describe('a client that speaks the protocol by hand', () => {
     assert.deepEqual(changes, ['pause', 'resume'])
   })
 
-  it('gets no answer that is too long to be sent, which is not even collected', async () => {
-    await using ensemble = await Ensemble.start()
+  test('gets no answer that is too long to be sent, which is not even collected', async (ensemble) => {
     await ensemble.coord.create('/long', 'x'.repeat(1_000_000))
     const client = await greeted(ensemble)
     const reads = Array.from({ length: 10_000 }, () => ({ type: 'getData', path: '/long' }))
@@ -113,8 +111,7 @@ describe('a client that speaks the protocol by hand', () => {
     assert.equal(loud[0]?.resultOf(6)?.type, 'reads')
   })
 
-  it('gets the next large answer when it has taken the last one, while answers to others fill the memory', async () => {
-    await using ensemble = await Ensemble.start()
+  test('gets the next large answer when it has taken the last one, while answers to others fill the memory', async (ensemble) => {
     await ensemble.coord.create('/large', 'x'.repeat(900_000))
     const memory = memoryOf(ensemble.coord.hosting.door)
     const others = Array.from({ length: 100 }, () => memory.open())
@@ -143,9 +140,7 @@ describe('a client that speaks the protocol by hand', () => {
     assert.equal(memory.count, 0)
   })
 
-  it('hears that it is being checked, if it knows that message', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('hears that it is being checked, if it knows that message', async (ensemble, coord) => {
     const host = new RemoteHost(coord.hosting)
     const { clock } = coord.hosting
     const login = (): Promise<Grant> => new Promise((resolve) => clock.setTimer(9_000, () => resolve(grant)))
@@ -165,9 +160,7 @@ describe('a client that speaks the protocol by hand', () => {
     for (const { messages } of clients) assert.ok(messages.some(({ kind }) => kind === 'welcome'))
   })
 
-  it('gets a session that has all of its time, however long the client was checked', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('gets a session that has all of its time, however long the client was checked', async (ensemble, coord) => {
     const host = new RemoteHost(coord.hosting)
     const { clock } = coord.hosting
     const login = (): Promise<Grant> => new Promise((resolve) => clock.setTimer(30_000, () => resolve(grant)))
@@ -181,14 +174,12 @@ describe('a client that speaks the protocol by hand', () => {
     assert.ok(certainUntil > 39_000 && certainUntil <= 40_100, `${certainUntil}`)
   })
 
-  it('gets no session under a name that the members would store differently', async () => {
-    await using ensemble = await Ensemble.start()
+  test('gets no session under a name that the members would store differently', async (ensemble) => {
     for (const opening of [{ owner: '\ud800' }, { life: '\ud800' }])
       assert.match((await greeted(ensemble, opening)).ended ?? '', /greeting/)
   })
 
-  it('has the ensemble confirm no more heartbeats by pretending to be back from a silence', async () => {
-    await using ensemble = await Ensemble.start()
+  test('has the ensemble confirm no more heartbeats by pretending to be back from a silence', async (ensemble) => {
     const client = await greeted(ensemble)
     for (let count = 1; count <= 500; count += 1) {
       client.send({ kind: 'calls', calls: [], received: 0, sentAt: count * 1e7 })
@@ -198,9 +189,7 @@ describe('a client that speaks the protocol by hand', () => {
     assert.ok(pings.length < 10, `${pings.length} pings in half a second`)
   })
 
-  it('leaves at most as many sessions behind as a member serves, and clients of other addresses still get in', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('leaves at most as many sessions behind as a member serves, and clients of other addresses still get in', async (ensemble, coord) => {
     const sessionsMax = 10
     const host = new RemoteHost(coord.hosting, { ...defaultServedLimits, sessionsMax })
     const visit = async (link: string, nextLink: string, address = grant.address as string) => {

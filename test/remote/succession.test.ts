@@ -8,6 +8,7 @@ import { zxidZero } from '../../lib/core/zab/zxid.ts'
 import type { Lock } from '../../lib/recipes/held.ts'
 import type { ItemFrame } from '../../lib/remote/protocol.ts'
 import type { Machine } from '../../lib/testing/world.ts'
+import { testWith } from '../with-fixture.ts'
 import { Fleet } from './fleet.ts'
 
 const timeoutMs = 4000
@@ -35,6 +36,8 @@ const at = (name: string): Place => ({ name, isOpen: () => true })
 function moveAddress(machine: Machine): void {
   machine.place = [at('another')]
 }
+
+const test = testWith(() => Fleet.start({ members: 1, join: options }))
 
 describe('a member that begins with another state', () => {
   it('waits for a worker that stands still when all founders have restarted in memory', async () => {
@@ -97,8 +100,7 @@ describe('a member that begins with another state', () => {
     }
   })
 
-  it('waits for a client that stands still', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for a client that stands still', async (fleet) => {
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
     const lock = await fleet.until(first.client.lock('/x'))
     first.process.pause(timeoutMs * 0.7)
@@ -106,8 +108,7 @@ describe('a member that begins with another state', () => {
     await passes(fleet, lock, second.client)
   })
 
-  it('waits for a client that got its lock just before the member was killed', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for a client that got its lock just before the member was killed', async (fleet) => {
     const first = fleet.connect({ ...options, sessionTimeoutMs: 500 })
     const [second, last] = [fleet.connect(options), fleet.connect(options)]
     for (const { client } of [first, second]) await fleet.until(client.exists('/x'))
@@ -118,8 +119,7 @@ describe('a member that begins with another state', () => {
     await passes(fleet, lock, last.client)
   })
 
-  it('waits for a client that was heard after the register of it was written last', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for a client that was heard after the register of it was written last', async (fleet) => {
     let heardAt = 0
     let isHeard = false
     const misread = (frame: ItemFrame): ItemFrame => {
@@ -145,8 +145,7 @@ describe('a member that begins with another state', () => {
     await passes(fleet, lock, await restarted(fleet))
   })
 
-  it('waits for the clients of each of its servers, also when it has another address and begins them in another order', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for the clients of each of its servers, also when it has another address and begins them in another order', async (fleet) => {
     const [machine] = fleet.machines as [Machine]
     const serveAt = (...places: string[]): void => {
       for (const name of places) machine.coord?.hosting.serveAt(at(name))
@@ -171,8 +170,7 @@ describe('a member that begins with another state', () => {
   ]) {
     const of = (name: string | undefined): string =>
       name === undefined ? 'a member of its own' : `the member in ${name}`
-    it(`waits for the clients of a server when it begins at ${of(to)} after ${of(from)}`, async () => {
-      await using fleet = await Fleet.start({ members: 1, join: options })
+    test(`waits for the clients of a server when it begins at ${of(to)} after ${of(from)}`, async (fleet) => {
       const [machine] = fleet.machines as [Machine]
       machine.place = shared(from)
       ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
@@ -219,8 +217,7 @@ describe('a member that begins with another state', () => {
     await passes(fleet, lock, second.client)
   })
 
-  it('waits for clients also at a place where it began to serve after they had their locks', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for clients also at a place where it began to serve after they had their locks', async (fleet) => {
     const [machine] = fleet.machines as [Machine]
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
     const lock = await fleet.until(first.client.lock('/x'))
@@ -234,8 +231,7 @@ describe('a member that begins with another state', () => {
     await passes(fleet, lock, second.client)
   })
 
-  it('waits for the first owner of a session that others have taken over, with shorter timeouts', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: options })
+  test('waits for the first owner of a session that others have taken over, with shorter timeouts', async (fleet) => {
     const [first, last] = [fleet.connect(options), fleet.connect(options)]
     const lock = await fleet.until(first.client.lock('/x'))
     const others = [fleet.connect(options), fleet.connect(options)]

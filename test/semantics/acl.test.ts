@@ -9,15 +9,13 @@ import {
   READ_ACL,
   scryptId,
 } from '../../lib/index.ts'
-import { Ensemble, fails, openSession, RawSession } from './fixture.ts'
+import { Ensemble, fails, openSession, RawSession, test } from './fixture.ts'
 
 const world = (permissions: string): AclEntry => ({ scheme: 'world', id: 'anyone', permissions })
 const bob: AclEntry = { scheme: 'digest', id: digestId('bob', 'pw'), permissions: 'cdrwa' }
 
 describe('ACLs', () => {
-  it('AC-1: an ACL is of one node and not inherited; it may give nothing to anybody', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-1: an ACL is of one node and not inherited; it may give nothing to anybody', async ({ coord }) => {
     await coord.create('/p', undefined, { acl: [world('cda')] })
     await coord.create('/p/c')
     assert.deepEqual((await coord.getAcl('/p/c')).acl, OPEN_ACL)
@@ -28,9 +26,9 @@ describe('ACLs', () => {
     await coord.delete('/nothing')
   })
 
-  it('AC-1, differs: permissions are letters of cdrwa, each at most once; anything else is misuse', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-1, differs: permissions are letters of cdrwa, each at most once; anything else is misuse', async ({
+    coord,
+  }) => {
     for (const permissions of ['x', 'rr', 'R', 'cdrwac', ' '])
       await assert.rejects(coord.create('/n', undefined, { acl: [world(permissions)] }), TypeError)
     for (const acl of ['r', null, [null], [{}], [{ scheme: 'world', id: 'anyone', permissions: 31 }]])
@@ -66,9 +64,9 @@ describe('ACLs', () => {
     await fails('COORD_NO_AUTH', session.getData('/other'))
   })
 
-  it('AC-3: which ACLs are valid; auth stands for all proven identities, duplicates are dropped', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-3: which ACLs are valid; auth stands for all proven identities, duplicates are dropped', async ({
+    coord,
+  }) => {
     const invalid: AclEntry[][] = [
       [],
       CREATOR_ALL_ACL.slice(),
@@ -94,9 +92,7 @@ describe('ACLs', () => {
     assert.deepEqual(READ_ACL, [world('r')])
   })
 
-  it('AC-4: digest is user:base64(SHA-1(user:password))', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-4: digest is user:base64(SHA-1(user:password))', async ({ coord }) => {
     assert.equal(digestId('bob', 'pw'), 'bob:ikIaKsbtGweaHnb/jKn7OHqbunM=')
     assert.throws(() => digestId('b:ob', 'pw'), TypeError)
     await coord.create('/n', 'x', { acl: [bob] })
@@ -105,9 +101,7 @@ describe('ACLs', () => {
     assert.deepEqual(await coord.whoAmI(), [{ scheme: 'digest', id: 'bob' }])
   })
 
-  it('AC-4, differs: there is scrypt, too, a slow salted hash', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-4, differs: there is scrypt, too, a slow salted hash', async ({ coord }) => {
     const id = await scryptId('bob', 'pw')
     assert.match(id, /^bob:[A-Za-z0-9+/]{43}=$/)
     assert.notEqual(id.slice(4), (await scryptId('eve', 'pw')).slice(4))
@@ -122,9 +116,7 @@ describe('ACLs', () => {
     await fails('COORD_NO_AUTH', other.getData('/n'))
   })
 
-  it('AC-5: ip is where a client comes from, by address or network, IPv4 and IPv6', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-5: ip is where a client comes from, by address or network, IPv4 and IPv6', async (ensemble, coord) => {
     const entry = (id: string): AclEntry => ({ scheme: 'ip', id, permissions: 'r' })
     await coord.create('/v4', undefined, { acl: [entry('10.1.0.0/16')] })
     await coord.create('/v6', undefined, { acl: [entry('2001:db8::/32')] })
@@ -157,9 +149,7 @@ describe('ACLs', () => {
     assert.equal((await follower.getData('/eve')).data, 'e')
   })
 
-  it('AC-5, differs: a proof that is refused changes nothing, and the session goes on', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('AC-5, differs: a proof that is refused changes nothing, and the session goes on', async ({ coord }) => {
     await coord.addAuth('digest', 'bob:pw')
     for (const scheme of ['unheard-of', 'world', 'auth', 'ip', 'super'])
       await fails('COORD_AUTH_FAILED', coord.addAuth(scheme, 'x'))

@@ -1,13 +1,11 @@
 /** The rows CM-… and CT-… of README.md: the seven create modes, and nodes that expire. */
 import assert from 'node:assert/strict'
-import { Ensemble, fails, Heard, openSession } from './fixture.ts'
+import { Ensemble, fails, Heard, openSession, test } from './fixture.ts'
 
 const often = { limits: { reapIntervalMs: 100 } } as const
 
 describe('create modes', () => {
-  it('CM-persistent: lives until it is deleted, also when its session ends', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('CM-persistent: lives until it is deleted, also when its session ends', async (ensemble, coord) => {
     const session = await openSession(coord)
     await session.create('/p')
     assert.equal(await session.create('/s-', undefined, { mode: 'persistent-sequential' }), '/s-0000000001')
@@ -17,9 +15,9 @@ describe('create modes', () => {
     assert.equal((await coord.exists('/s-0000000001'))?.ephemeralOwner, 0n)
   })
 
-  it('CM-ephemeral: has an owner, no children, and goes with its session or by anybody who may delete it', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('CM-ephemeral: has an owner, no children, and goes with its session or by anybody who may delete it', async ({
+    coord,
+  }) => {
     const session = await openSession(coord)
     await session.create('/e', undefined, { mode: 'ephemeral' })
     await session.create('/e-', undefined, { mode: 'ephemeral-sequential' })
@@ -66,9 +64,7 @@ describe('create modes', () => {
 })
 
 describe('what ends by itself', () => {
-  it('CT-1: a node goes when its time is over, and a container within a minute', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('CT-1: a node goes when its time is over, and a container within a minute', async (ensemble, coord) => {
     await coord.create('/t', undefined, { mode: 'persistent-ttl', ttlMs: 5000 })
     await ensemble.advance(4900)
     assert.notEqual(await coord.exists('/t'), undefined)

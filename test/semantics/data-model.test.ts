@@ -1,12 +1,10 @@
 /** The rows DM-1 to DM-10 of README.md: the tree and its paths. */
 import assert from 'node:assert/strict'
 import { dataBytesMax } from '../../lib/index.ts'
-import { Ensemble, fails, openSession, RawSession } from './fixture.ts'
+import { fails, openSession, RawSession, test } from './fixture.ts'
 
 describe('the data model', () => {
-  it('DM-1: no data and empty data are two things, and both are kept', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-1: no data and empty data are two things, and both are kept', async ({ coord }) => {
     await coord.create('/null')
     await coord.create('/empty', '')
     await coord.create('/some', 'text')
@@ -18,9 +16,7 @@ describe('the data model', () => {
     assert.deepEqual([data, stat.dataLength, stat.version], [undefined, 0, 1])
   })
 
-  it('DM-2: which paths are valid', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-2: which paths are valid', async ({ coord }) => {
     await coord.create('/a')
     const valid = ['/a/.b', '/a/b.', '/a/...', '/a/b c', '/a/\u00a0', '/a/ä€漢', '/a/\ufeff', '/a/\u2028']
     for (const path of valid) assert.equal(await coord.create(path), path)
@@ -34,9 +30,7 @@ describe('the data model', () => {
     }
   })
 
-  it('DM-3: a sequential create takes a slash at the end, nothing else does', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-3: a sequential create takes a slash at the end, nothing else does', async ({ coord }) => {
     await coord.create('/a')
     assert.equal(await coord.create('/a/', undefined, { mode: 'persistent-sequential' }), '/a/0000000000')
     assert.equal(await coord.create('/a/', undefined, { mode: 'ephemeral-sequential' }), '/a/0000000001')
@@ -55,9 +49,7 @@ describe('the data model', () => {
       await assert.rejects(refused, TypeError)
   })
 
-  it('DM-4: a bad path is misuse before anything is sent, and BAD_ARGUMENTS where it comes to a member', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-4: a bad path is misuse before anything is sent, and BAD_ARGUMENTS where it comes to a member', async (ensemble, coord) => {
     const before = coord.member.lastZxid
     await assert.rejects(coord.create('/a//b'), TypeError)
     assert.equal(coord.member.lastZxid, before)
@@ -76,9 +68,7 @@ describe('the data model', () => {
     assert.equal(await create('/fine'), 'create')
   })
 
-  it('DM-5: the reserved tree is there from birth and stays', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-5: the reserved tree is there from birth and stays', async ({ coord }) => {
     assert.deepEqual((await coord.getChildren('/zookeeper')).children, ['config', 'quota'])
     for (const path of ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'])
       await fails('COORD_BAD_ARGUMENTS', coord.delete(path))
@@ -88,18 +78,16 @@ describe('the data model', () => {
     await fails('COORD_NODE_EXISTS', coord.create('/'))
   })
 
-  it('DM-6, differs: children are bare names, sorted by UTF-16 code unit', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-6, differs: children are bare names, sorted by UTF-16 code unit', async ({ coord }) => {
     const names = ['b', 'a', 'ä', 'Z', 'a-', 'aa', '10', '9']
     await coord.create('/p')
     for (const name of names) await coord.create(`/p/${name}`)
     assert.deepEqual((await coord.getChildren('/p')).children, ['10', '9', 'Z', 'a', 'a-', 'aa', 'b', 'ä'])
   })
 
-  it('DM-7: getAllChildrenNumber counts all descendants, below the root the reserved ones, too', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-7: getAllChildrenNumber counts all descendants, below the root the reserved ones, too', async ({
+    coord,
+  }) => {
     assert.equal(await coord.getAllChildrenNumber('/'), 3)
     await coord.create('/a/b/c', undefined, { parents: true })
     await coord.create('/a/d')
@@ -109,9 +97,7 @@ describe('the data model', () => {
     await fails('COORD_NO_NODE', coord.getAllChildrenNumber('/missing'))
   })
 
-  it('DM-8: getEphemerals is about the text of the path, and the own session', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-8: getEphemerals is about the text of the path, and the own session', async ({ coord }) => {
     const session = await openSession(coord)
     await coord.create('/ep')
     for (const path of ['/ep/1', '/epp', '/eph', '/other']) await session.create(path, undefined, { mode: 'ephemeral' })
@@ -126,9 +112,7 @@ describe('the data model', () => {
     await assert.rejects(session.getEphemerals(5 as never), TypeError)
   })
 
-  it('DM-9, differs: too much data is an error with a code before anything is sent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-9, differs: too much data is an error with a code before anything is sent', async ({ coord }) => {
     const largest = 'x'.repeat(dataBytesMax)
     await coord.create('/largest', largest)
     const before = coord.member.lastZxid
@@ -138,9 +122,7 @@ describe('the data model', () => {
     assert.deepEqual([coord.state, coord.member.lastZxid], ['connected', before])
   })
 
-  it('DM-10: a namespace prefixes what is asked and strips what is told', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('DM-10: a namespace prefixes what is asked and strips what is told', async ({ coord }) => {
     const space = coord.namespace('/app/a')
     await fails('COORD_NO_NODE', space.create('/x'))
     await coord.create('/app/a', undefined, { parents: true })

@@ -10,6 +10,8 @@ import type { MemberLimits } from '../../lib/runtime/limits.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
 import { digestOfState, walk } from '../core/tree/state.ts'
 import { place } from '../places/place.ts'
+import type { TestWith } from '../with-fixture.ts'
+import { testWith } from '../with-fixture.ts'
 
 export interface Given {
   /** How many founders. Default 1. */
@@ -160,6 +162,9 @@ export class Ensemble implements AsyncDisposable {
     return this.#machines[this.coords.indexOf(coord)] as Machine
   }
 }
+
+/** A test on an ensemble of one. */
+export const test: TestWith<[Ensemble, Coord<string>]> = testWith(() => Ensemble.start(), 'coord')
 
 /** Records the events of listeners, in order: "name type path". */
 export class Heard {

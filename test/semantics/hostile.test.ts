@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { type AclEntry, type Coord, CoordError, dataBytesMax } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails, openSession } from './fixture.ts'
+import { Ensemble, fails, openSession, test } from './fixture.ts'
 
 const bob = { scheme: 'digest', id: 'bob:hash' }
 const everybody = (permissions: string): AclEntry => ({ scheme: 'world', id: 'anyone', permissions })
@@ -27,9 +27,7 @@ const calls: readonly (readonly [name: string, call: (coord: Coord<string>) => P
 
 describe('without the permission', () => {
   for (const [name, call] of calls) {
-    it(`${name} is NO_AUTH`, async () => {
-      await using ensemble = await Ensemble.start()
-      const { coord } = ensemble
+    test(`${name} is NO_AUTH`, async ({ coord }) => {
       await coord.create('/n', 'old', { acl: [everybody(''), { ...bob, permissions: 'cdrwa' }] })
       assert.ok((await fails('COORD_NO_AUTH', call(coord))).retryable)
     })
@@ -153,9 +151,7 @@ describe('hostile input', () => {
       ]
     }))
 
-  it('a session takes 64 identities, and refuses more', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('a session takes 64 identities, and refuses more', async ({ coord }) => {
     for (let index = 0; index < 64; index += 1) await coord.addAuth('digest', `u${index}:pw`)
     await fails('COORD_AUTH_FAILED', coord.addAuth('digest', 'one:more'))
     await coord.addAuth('digest', 'u5:pw')
@@ -222,9 +218,7 @@ describe('limits', () => {
     await coord.exists('/4', { watch })
   })
 
-  it('children in pages', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('children in pages', async ({ coord }) => {
     await coord.create('/p')
     for (const name of ['a', 'b', 'c', 'd', 'e']) await coord.create(`/p/${name}`)
     const page = async (options: object) => (await coord.getChildren('/p', options)).children.join('')
@@ -236,9 +230,7 @@ describe('limits', () => {
     assert.equal((await coord.getChildren('/p', { limit: 1 })).stat.numChildren, 5)
   })
 
-  it('getMode tells what the stat does not', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('getMode tells what the stat does not', async ({ coord }) => {
     await coord.create('/persistent')
     await coord.create('/ephemeral', undefined, { mode: 'ephemeral' })
     await coord.create('/container', undefined, { mode: 'container' })

@@ -1,12 +1,10 @@
 /** The rows MU-1 to MU-8 of README.md: several operations as one. */
 import assert from 'node:assert/strict'
 import type { MultiOperation } from '../../lib/index.ts'
-import { Ensemble, fails, Heard, RawSession } from './fixture.ts'
+import { fails, Heard, RawSession, test } from './fixture.ts'
 
 describe('multi', () => {
-  it('MU-1: all or nothing, one zxid, one time; each operation sees those before it', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-1: all or nothing, one zxid, one time; each operation sees those before it', async ({ coord }) => {
     const [parent, child] = await coord.multi([
       { type: 'create', path: '/p', mode: 'container' },
       { type: 'create', path: '/p/c', data: 'x', mode: 'ephemeral' },
@@ -34,9 +32,7 @@ describe('multi', () => {
     assert.equal(await coord.exists('/p'), undefined)
   })
 
-  it('MU-2: a failure lists 0, its code and -2, and nothing is left behind', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-2: a failure lists 0, its code and -2, and nothing is left behind', async (ensemble, coord) => {
     await coord.create('/p')
     const before = ensemble.treeOf()
     const error = await fails(
@@ -57,15 +53,14 @@ describe('multi', () => {
     assert.equal(await coord.create('/p/s-', undefined, { mode: 'persistent-sequential' }), '/p/s-0000000000')
   })
 
-  it('MU-2, differs: the error names the path of the operation that failed', async () => {
-    await using ensemble = await Ensemble.start()
+  test('MU-2, differs: the error names the path of the operation that failed', async (ensemble) => {
     const failing = ensemble.coord.multi([{ type: 'check', path: '/missing' }])
     assert.equal((await fails('COORD_NO_NODE', failing)).path, '/missing')
   })
 
-  it('MU-3: a success lists the path and stat of a create, the stat of each setData as of then, and nothing else', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-3: a success lists the path and stat of a create, the stat of each setData as of then, and nothing else', async ({
+    coord,
+  }) => {
     const results = await coord.multi([
       { type: 'create', path: '/p' },
       { type: 'setData', path: '/p', data: 'a' },
@@ -80,9 +75,9 @@ describe('multi', () => {
     assert.deepEqual([checked, deleted], [{ type: 'check' }, { type: 'delete' }])
   })
 
-  it('MU-4: without operations nothing is sent; what is misuse in one of them keeps all from being sent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-4: without operations nothing is sent; what is misuse in one of them keeps all from being sent', async ({
+    coord,
+  }) => {
     const before = coord.member.lastZxid
     assert.deepEqual(await coord.multi([]), [])
     assert.equal(coord.member.lastZxid, before)
@@ -95,9 +90,7 @@ describe('multi', () => {
     assert.equal(coord.member.lastZxid, before)
   })
 
-  it('MU-5: multiRead gives each read its own result or error, and takes reads alone', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-5: multiRead gives each read its own result or error, and takes reads alone', async ({ coord }) => {
     await coord.create('/p/c', 'x', { parents: true })
     const [data, missing, children, no] = await coord.multiRead([
       { type: 'getData', path: '/p/c' },
@@ -113,9 +106,7 @@ describe('multi', () => {
     await assert.rejects(coord.multi([{ type: 'getData', path: '/p' } as never]), TypeError)
   })
 
-  it('MU-6: watches fire per operation, in their order, with one zxid, before the reply', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-6: watches fire per operation, in their order, with one zxid, before the reply', async ({ coord }) => {
     const heard = new Heard()
     await coord.addWatch('/n', 'persistent', heard.by('n'))
     await coord.getChildren('/', { watch: heard.by('root') })
@@ -129,9 +120,9 @@ describe('multi', () => {
     assert.deepEqual(heard.take(), ['n created /n', 'root children /', 'n changed /n', 'n deleted /n', 'reply'])
   })
 
-  it('MU-7, differs: a hard quota holds for every operation of a multi, and for pipelined ones', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-7, differs: a hard quota holds for every operation of a multi, and for pipelined ones', async ({
+    coord,
+  }) => {
     await coord.create('/q')
     await coord.setQuota('/q', { hardCount: 2 })
     const create = (name: string) => ({ type: 'create', path: `/q/${name}` }) as const
@@ -146,9 +137,7 @@ describe('multi', () => {
     await coord.multi([{ type: 'delete', path: '/q/1' }, create('2')])
   })
 
-  it('MU-8: getAcl, setAcl, exists and reads cannot be in a multi', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('MU-8: getAcl, setAcl, exists and reads cannot be in a multi', async (ensemble, coord) => {
     for (const type of ['getAcl', 'setAcl', 'exists', 'getData', 'closeSession', 'multi', undefined])
       await assert.rejects(coord.multi([{ type, path: '/' } as never]), TypeError)
     // Past the API, a member accepts an empty multi.

@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import type { AclEntry, Coord, ErrorCode } from '../../lib/index.ts'
+import { testWith } from '../with-fixture.ts'
 import { Ensemble, fails, Heard, openSession, RawSession } from './fixture.ts'
 
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
@@ -43,10 +44,10 @@ async function start(): Promise<Ensemble> {
   return ensemble
 }
 
+const test = testWith(() => start(), 'coord')
+
 describe('operations: the first check that fails decides', () => {
-  it('OP-create: TTL, path, ACL, parent, CREATE on the parent, final path, existence, ephemeral parent, quota', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-create: TTL, path, ACL, parent, CREATE on the parent, final path, existence, ephemeral parent, quota', async (ensemble, coord) => {
     const root = admin(coord)
     await root.create('/shut', undefined, { acl: only('r') })
     await root.create('/shut/there')
@@ -77,9 +78,7 @@ describe('operations: the first check that fails decides', () => {
     assert.equal(await needed(coord, '/open', call), 'c')
   })
 
-  it('OP-delete: special path, parent, DELETE on the parent, node, version, children', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-delete: special path, parent, DELETE on the parent, node, version, children', async ({ coord }) => {
     const root = admin(coord)
     await root.create('/shut', undefined, { acl: only('crwa') })
     await root.create('/shut/n')
@@ -100,9 +99,7 @@ describe('operations: the first check that fails decides', () => {
     await coord.delete('/open/own')
   })
 
-  it('OP-setData: path, node, WRITE, quota, version; returns the stat also without READ', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-setData: path, node, WRITE, quota, version; returns the stat also without READ', async ({ coord }) => {
     const root = admin(coord)
     await root.create('/n', 'x', { acl: only('r') })
     await root.setQuota('/n', { hardBytes: 3 })
@@ -115,9 +112,7 @@ describe('operations: the first check that fails decides', () => {
     assert.equal(await needed(coord, '/n', (as) => as.setData('/n', 'yes')), 'w')
   })
 
-  it('OP-setAcl: path, ACL, node, ADMIN, aversion', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-setAcl: path, ACL, node, ADMIN, aversion', async ({ coord }) => {
     await admin(coord).create('/n', 'x', { acl: only('crwd') })
     await fails('COORD_INVALID_ACL', coord.setAcl('/missing', [], { version: 7 }))
     await fails('COORD_NO_NODE', coord.setAcl('/missing', only('r'), { version: 7 }))
@@ -128,9 +123,7 @@ describe('operations: the first check that fails decides', () => {
     assert.equal(await needed(coord, '/n', (as) => as.setAcl('/n', only('a'))), 'a')
   })
 
-  it('OP-check: path, node, READ, version', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-check: path, node, READ, version', async ({ coord }) => {
     const check = (path: string, version: number) => coord.multi([{ type: 'check', path, version }])
     await admin(coord).create('/n', 'x', { acl: only('cdwa') })
     await fails('COORD_NO_NODE', check('/missing', 7))
@@ -141,9 +134,7 @@ describe('operations: the first check that fails decides', () => {
     assert.equal(await needed(coord, '/n', (as) => as.multi([{ type: 'check', path: '/n' }])), 'r')
   })
 
-  it('OP-exists: of a missing node it leaves a watch; of one that is there it needs READ', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-exists: of a missing node it leaves a watch; of one that is there it needs READ', async ({ coord }) => {
     const heard = new Heard()
     assert.equal(await coord.exists('/n', { watch: heard.by('exists') }), undefined)
     await admin(coord).create('/n', undefined, { acl: only('r') })
@@ -156,9 +147,9 @@ describe('operations: the first check that fails decides', () => {
     assert.deepEqual(heard.take(), [], 'a read that was refused leaves no watch')
   })
 
-  it('OP-getData: also getChildren and getAllChildrenNumber: node, READ; no watch is left where they fail', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-getData: also getChildren and getAllChildrenNumber: node, READ; no watch is left where they fail', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     const watch = heard.by('read')
     for (const read of [coord.getData.bind(coord), coord.getChildren.bind(coord)]) {
@@ -176,9 +167,7 @@ describe('operations: the first check that fails decides', () => {
     assert.equal(await needed(coord, '/n', (as) => as.getAllChildrenNumber('/n')), 'r')
   })
 
-  it('OP-getAcl: node, READ or ADMIN; without ADMIN the hashes are masked', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-getAcl: node, READ or ADMIN; without ADMIN the hashes are masked', async ({ coord }) => {
     await fails('COORD_NO_NODE', coord.getAcl('/n'))
     await admin(coord).create('/n')
     assert.equal(await needed(coord, '/n', (as) => as.getAcl('/n')), 'ra')
@@ -190,9 +179,9 @@ describe('operations: the first check that fails decides', () => {
     assert.equal((await coord.getAcl('/n')).acl[0]?.id, 'bob:hash')
   })
 
-  it('OP-session: sync, getEphemerals, whoAmI, addWatch and removeWatches look at no ACL and no node', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-session: sync, getEphemerals, whoAmI, addWatch and removeWatches look at no ACL and no node', async ({
+    coord,
+  }) => {
     await admin(coord).create('/n', undefined, { acl: only('') })
     const listener = (): void => {}
     for (const path of ['/n', '/missing']) {
@@ -204,9 +193,7 @@ describe('operations: the first check that fails decides', () => {
     assert.deepEqual(await coord.whoAmI(), [])
   })
 
-  it('OP-closeSession: asks for nothing: the nodes of a session go whatever their ACLs say', async () => {
-    await using ensemble = await start()
-    const { coord } = ensemble
+  test('OP-closeSession: asks for nothing: the nodes of a session go whatever their ACLs say', async ({ coord }) => {
     const session = await openSession(coord)
     await admin(coord).create('/dir', undefined, { acl: only('c') })
     await session.create('/dir/e', undefined, { mode: 'ephemeral', acl: only('') })

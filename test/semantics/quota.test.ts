@@ -1,13 +1,11 @@
 /** The rows QU-1 to QU-6 of README.md: how much a subtree may hold. */
 import assert from 'node:assert/strict'
-import { Ensemble, fails } from './fixture.ts'
+import { Ensemble, fails, test } from './fixture.ts'
 
 const root = '/zookeeper/quota'
 
 describe('quotas', () => {
-  it('QU-1: limits and usage are nodes below /zookeeper/quota, as texts', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-1: limits and usage are nodes below /zookeeper/quota, as texts', async ({ coord }) => {
     await coord.create('/q/r', 'abc', { parents: true })
     await coord.setQuota('/q/r', { count: 5, bytes: 100 })
     assert.equal((await coord.getData(`${root}/q/r/zookeeper_limits`)).data, 'count=5,bytes=100')
@@ -26,9 +24,7 @@ describe('quotas', () => {
       await assert.rejects(coord.setQuota('/q', limits as never), TypeError)
   })
 
-  it('QU-2: the count has the root of the quota in it, the bytes are of data alone', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-2: the count has the root of the quota in it, the bytes are of data alone', async ({ coord }) => {
     await coord.create('/q', 'ab')
     await coord.setQuota('/q', { hardCount: 3 })
     const used = async () => (await coord.getQuota('/q'))?.used
@@ -42,9 +38,7 @@ describe('quotas', () => {
     assert.deepEqual(await used(), { count: 1, bytes: 0 })
   })
 
-  it('QU-3: a soft limit warns, at most once a minute; a hard one of the same kind stands for it', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-3: a soft limit warns, at most once a minute; a hard one of the same kind stands for it', async (ensemble, coord) => {
     const warnings: string[] = []
     coord.member.on('warning', (message) => warnings.push(message))
     await coord.create('/q')
@@ -68,9 +62,7 @@ describe('quotas', () => {
     assert.equal(warnings.length, 4)
   })
 
-  it('QU-3, differs: a hard limit always holds', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-3, differs: a hard limit always holds', async ({ coord }) => {
     await coord.create('/q')
     await coord.setQuota('/q', { hardCount: 2, hardBytes: 5 })
     await coord.create('/q/1', '12345')
@@ -90,9 +82,9 @@ describe('quotas', () => {
     assert.deepEqual((await coord.getQuota('/o'))?.used, { count: 2, bytes: 0 })
   })
 
-  it('QU-4: data that shrinks, but not enough, is refused; of equal size it passes, and deletions pass', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-4: data that shrinks, but not enough, is refused; of equal size it passes, and deletions pass', async ({
+    coord,
+  }) => {
     await coord.create('/q', '1234567890')
     await coord.create('/q/c')
     await coord.setQuota('/q', { hardBytes: 5, hardCount: 1 })
@@ -103,9 +95,7 @@ describe('quotas', () => {
     await coord.delete('/q/c')
   })
 
-  it('QU-5: a node counts for its nearest quota alone; the root can have none', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-5: a node counts for its nearest quota alone; the root can have none', async ({ coord }) => {
     await coord.create('/q/x/y', undefined, { parents: true })
     await coord.setQuota('/q', { hardCount: 2 })
     await coord.setQuota('/q/x', { hardCount: 4 })
@@ -122,18 +112,14 @@ describe('quotas', () => {
       await assert.rejects(coord.setQuota(path, { count: 1 }), TypeError)
   })
 
-  it('QU-5, differs: nodes below /zookeeper count for no quota, whatever is written there', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-5, differs: nodes below /zookeeper count for no quota, whatever is written there', async ({ coord }) => {
     for (const path of [`${root}/zookeeper_limits`, `${root}/zookeeper/zookeeper_limits`])
       await coord.create(path, 'count=-1,bytes=-1=;countHardLimit=0', { parents: true })
     await coord.create('/n')
     await coord.create('/zookeeper/n')
   })
 
-  it('QU-6: deleting the limits ends the quota; creating the stats counts anew', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('QU-6: deleting the limits ends the quota; creating the stats counts anew', async ({ coord }) => {
     await coord.create('/q/1', 'x', { parents: true })
     await coord.setQuota('/q', { hardCount: 2 })
     await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))

@@ -43,7 +43,7 @@ const differing = idsOf(differences)
 const titles = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
   .flatMap((name) =>
-    [...textOf(join('test', name)).matchAll(/\bit\((['"`])(.*?)\1,/g)].map(([, , title]) => title ?? ''),
+    [...textOf(join('test', name)).matchAll(/\b(?:it|test)\((['"`])(.*?)\1,/g)].map(([, , title]) => title ?? ''),
   )
 const tested = new Map<string, { differs: boolean }[]>()
 for (const title of titles) {

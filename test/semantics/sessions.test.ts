@@ -1,14 +1,12 @@
 /** The rows SE-1 to SE-17 and CO-1 to CO-5 of README.md: sessions, and what their calls see of each other. */
 import assert from 'node:assert/strict'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails, Heard, openSession, RawSession } from './fixture.ts'
+import { Ensemble, fails, Heard, openSession, RawSession, test } from './fixture.ts'
 
 const ephemeral = { mode: 'ephemeral' } as const
 
 describe('sessions', () => {
-  it('SE-1, differs: ids are random positive 63-bit numbers, passwords 16 random bytes', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('SE-1, differs: ids are random positive 63-bit numbers, passwords 16 random bytes', async ({ coord }) => {
     const sessions = await Promise.all(Array.from({ length: 20 }, () => openSession(coord)))
     for (const { id, password } of sessions) {
       assert.ok(id > 0n && id >> 63n === 0n)
@@ -78,9 +76,7 @@ describe('sessions', () => {
     assert.ok(ensemble.now - crashedAt >= 6_000, `${ensemble.now - crashedAt} ms after the first leader`)
   })
 
-  it('SE-5: a close takes all ephemeral nodes in one entry; what comes after it is SESSION_EXPIRED', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('SE-5: a close takes all ephemeral nodes in one entry; what comes after it is SESSION_EXPIRED', async (ensemble, coord) => {
     const raw = new RawSession(coord)
     const create = (path: string) =>
       raw.call(ensemble, { kind: 'write', operation: { type: 'create', path, data: undefined, ...ephemeral } })
@@ -101,9 +97,7 @@ describe('sessions', () => {
     assert.equal(zxids.size, 1)
   })
 
-  it('SE-6: its end is one entry: others see all of its nodes, or none', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('SE-6: its end is one entry: others see all of its nodes, or none', async ({ coord }) => {
     const session = await openSession(coord)
     await coord.create('/p')
     for (const name of ['1', '2', '3']) await session.create(`/p/${name}`, undefined, ephemeral)
@@ -169,9 +163,7 @@ describe('sessions', () => {
     assert.equal((await moved.getChildren('/')).children.length, 21)
   })
 
-  it('SE-11: with a wrong password, or once it has expired, it is refused; the right owner is not harmed', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('SE-11: with a wrong password, or once it has expired, it is refused; the right owner is not harmed', async (ensemble, coord) => {
     const session = await openSession(coord)
     const { id, password } = session
     for (const wrong of [new Uint8Array(16), new Uint8Array(0), password.slice(1)])
@@ -184,9 +176,9 @@ describe('sessions', () => {
     await assert.rejects(coord.openSession({ attach: { id, password: 'text' as never } }), TypeError)
   })
 
-  it('SE-12, differs: it moves to whoever attached it last and is over elsewhere; they cannot fight', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('SE-12, differs: it moves to whoever attached it last and is over elsewhere; they cannot fight', async ({
+    coord,
+  }) => {
     const first = await openSession(coord)
     await first.create('/e', undefined, ephemeral)
     const second = await coord.openSession({ attach: { id: first.id, password: first.password } })
@@ -343,9 +335,7 @@ describe('consistency', () => {
     assert.deepEqual([ensemble.now, leader.session.id], [before, id], 'without a timer, in the same session')
   })
 
-  it('CO-5: a reply says through which zxid its replica had come, the stat which zxid was its own', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('CO-5: a reply says through which zxid its replica had come, the stat which zxid was its own', async (ensemble, coord) => {
     const raw = new RawSession(coord)
     const operation = { type: 'create', path: '/n', data: undefined, mode: 'persistent' } as const
     const result = await raw.call(ensemble, { kind: 'write', operation })

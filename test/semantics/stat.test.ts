@@ -1,7 +1,7 @@
 /** The rows ST-… of README.md: how operations change the stats of a node and its parent. */
 import assert from 'node:assert/strict'
 import type { Coord, Stat } from '../../lib/index.ts'
-import { Ensemble, fails, openSession } from './fixture.ts'
+import { Ensemble, fails, openSession, test } from './fixture.ts'
 
 async function statOf(coord: Coord<string>, path: string): Promise<Stat> {
   const stat = await coord.exists(path)
@@ -12,9 +12,7 @@ async function statOf(coord: Coord<string>, path: string): Promise<Stat> {
 const plain = (stat: Stat): object => ({ ...stat })
 
 describe('stat', () => {
-  it('ST-create: sets everything of the node; of the parent the children and pzxid alone', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-create: sets everything of the node; of the parent the children and pzxid alone', async (ensemble, coord) => {
     await coord.create('/p')
     const before = await statOf(coord, '/p')
     await ensemble.advance(5)
@@ -26,9 +24,7 @@ describe('stat', () => {
     assert.deepEqual(plain(await statOf(coord, '/p')), { ...before, cversion: 1, pzxid: czxid, numChildren: 1 })
   })
 
-  it('ST-delete: of the parent pzxid, cversion and numChildren; also when a session closes', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-delete: of the parent pzxid, cversion and numChildren; also when a session closes', async ({ coord }) => {
     const session = await openSession(coord)
     await coord.create('/p')
     await coord.create('/p/c')
@@ -43,9 +39,7 @@ describe('stat', () => {
     assert.deepEqual(plain(await statOf(coord, '/p')), closed)
   })
 
-  it('ST-setData: version, mzxid, mtime and length of the node, nothing of the parent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-setData: version, mzxid, mtime and length of the node, nothing of the parent', async (ensemble, coord) => {
     await coord.create('/p')
     const { stat: before } = await coord.createWithStat('/p/c', 'abc')
     const parent = await statOf(coord, '/p')
@@ -57,9 +51,7 @@ describe('stat', () => {
     assert.deepEqual(plain(await statOf(coord, '/p')), plain(parent))
   })
 
-  it('ST-setAcl: aversion alone', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-setAcl: aversion alone', async (ensemble, coord) => {
     const { stat } = await coord.createWithStat('/n', 'x')
     await ensemble.advance(5)
     const after = await coord.setAcl('/n', [{ scheme: 'world', id: 'anyone', permissions: 'ra' }])
@@ -67,9 +59,7 @@ describe('stat', () => {
     assert.deepEqual(plain(await statOf(coord, '/n')), { ...stat, aversion: 1 })
   })
 
-  it('ST-grandchild: one that comes or goes changes nothing', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-grandchild: one that comes or goes changes nothing', async ({ coord }) => {
     await coord.create('/p/c', undefined, { parents: true })
     const before = await statOf(coord, '/p')
     await coord.create('/p/c/g')
@@ -77,9 +67,9 @@ describe('stat', () => {
     assert.deepEqual(plain(await statOf(coord, '/p')), plain(before))
   })
 
-  it('ST-quota: the usage that a quota shows changes its node in place, without any of this, and fires no watch', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-quota: the usage that a quota shows changes its node in place, without any of this, and fires no watch', async ({
+    coord,
+  }) => {
     await coord.create('/q')
     await coord.setQuota('/q', { count: 10 })
     const path = '/zookeeper/quota/q/zookeeper_stats'
@@ -102,9 +92,7 @@ describe('stat', () => {
     assert.deepEqual([after.version, after.czxid, after.pzxid], [-1, before.czxid, before.pzxid])
   })
 
-  it('ST-1: the cversion that is shown counts creations and deletions', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-1: the cversion that is shown counts creations and deletions', async ({ coord }) => {
     await coord.create('/p')
     const seen: number[] = []
     const note = async () => seen.push((await statOf(coord, '/p')).cversion)
@@ -119,18 +107,16 @@ describe('stat', () => {
     assert.deepEqual(seen, [1, 2, 3, 4])
   })
 
-  it('ST-2: a sequence suffix is the number of creations before it, in ten digits; deletions do not count', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-2: a sequence suffix is the number of creations before it, in ten digits; deletions do not count', async ({
+    coord,
+  }) => {
     await coord.create('/p')
     for (const name of ['c1', 'c2']) await coord.create(`/p/${name}`)
     await coord.delete('/p/c1')
     assert.equal(await coord.create('/p/s', '', { mode: 'persistent-sequential' }), '/p/s0000000002')
   })
 
-  it('ST-3: the counter is the parent’s, whatever the prefix, and goes on within a multi', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-3: the counter is the parent’s, whatever the prefix, and goes on within a multi', async ({ coord }) => {
     await coord.create('/p')
     const mode = 'persistent-sequential'
     assert.equal(await coord.create('/p/a-', '', { mode }), '/p/a-0000000000')
@@ -142,9 +128,7 @@ describe('stat', () => {
     assert.deepEqual([one.path, two.path], ['/p/a-0000000002', '/p/0000000003'])
   })
 
-  it('ST-5: a node that is created anew begins at version 0, with another czxid', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-5: a node that is created anew begins at version 0, with another czxid', async ({ coord }) => {
     const first = (await coord.createWithStat('/n')).stat
     await coord.setData('/n', 'x')
     await coord.delete('/n')
@@ -153,9 +137,7 @@ describe('stat', () => {
     assert.ok(second.czxid > first.czxid)
   })
 
-  it('ST-6: version -1 stands for any, in delete, setData, check and setAcl', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('ST-6: version -1 stands for any, in delete, setData, check and setAcl', async ({ coord }) => {
     await coord.create('/n')
     const acl = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
     const version = -1

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type AclEntry, CoordError, type Watch } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, openSession } from './fixture.ts'
+import { Ensemble, openSession, test } from './fixture.ts'
 
 /** The next event in words; waits for it while time passes. */
 async function next<V>(ensemble: Ensemble, watch: Watch<V>): Promise<string> {
@@ -25,9 +25,7 @@ const remembering = (changes: number) => ({
 })
 
 describe('a stream', () => {
-  it('states what exists, then tells what happens, in the order of the log', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('states what exists, then tells what happens, in the order of the log', async (ensemble, coord) => {
     for (const path of ['/p', '/p/b', '/p/a', '/p/a/x', '/q']) await coord.create(path, path)
     const watch = coord.watch('/p', { recursive: true })
     assert.equal(watch.zxid, 0n)
@@ -42,9 +40,7 @@ describe('a stream', () => {
     await watch.close()
   })
 
-  it('of one node tells of its children by name only', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('of one node tells of its children by name only', async (ensemble, coord) => {
     const watch = coord.watch('/p')
     assert.equal(await next(ensemble, watch), 'synced')
     await coord.create('/p')
@@ -57,9 +53,7 @@ describe('a stream', () => {
     assert.deepEqual(await take(ensemble, watch, 5), events)
   })
 
-  it('gives the changes of a multi one zxid, and can be asked for several events at once', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('gives the changes of a multi one zxid, and can be asked for several events at once', async (ensemble, coord) => {
     const watch = coord.watch('/', { recursive: true, from: coord.member.lastZxid })
     const asked = [watch.next(), watch.next(), watch.next()]
     await coord.multi([
@@ -174,9 +168,7 @@ describe('a stream', () => {
     assert.equal(await next(ensemble, watch), 'changed /p/1')
   })
 
-  it('of a session ends with it: COORD_SESSION_EXPIRED where it is lost, nothing more where it is closed', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('of a session ends with it: COORD_SESSION_EXPIRED where it is lost, nothing more where it is closed', async (ensemble, coord) => {
     const session = await openSession(coord)
     const waiting = session.watch('/')
     while ((await next(ensemble, waiting)) !== 'synced');
@@ -194,9 +186,7 @@ describe('a stream', () => {
     assert.equal((await ensemble.until(end)).done, true)
   })
 
-  it('is ended by its signal, by close, by break, and by the end of its client', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('is ended by its signal, by close, by break, and by the end of its client', async (ensemble, coord) => {
     await coord.create('/n')
     const abort = new AbortController()
     const aborted = coord.watch('/n', { signal: abort.signal })
@@ -231,9 +221,7 @@ describe('a stream', () => {
     assert.equal((await coord.watch('/n').next()).done, true)
   })
 
-  it('tells only what the session may read at that moment', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('tells only what the session may read at that moment', async (ensemble, coord) => {
     const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
     await coord.create('/p')
     await coord.create('/p/secret', 'x', { acl: only('cdwa') })
@@ -251,9 +239,7 @@ describe('a stream', () => {
     assert.equal(await next(ensemble, watch), 'created /p/end')
   })
 
-  it('carries data, or why it does not decode; and names paths as its namespace does', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('carries data, or why it does not decode; and names paths as its namespace does', async (ensemble, coord) => {
     await coord.create('/app/good', '{"n":1}', { parents: true })
     await coord.create('/app/bad', '{')
     const space = coord.namespace<{ n: number }>('/app', { valueEncoding: 'json' })

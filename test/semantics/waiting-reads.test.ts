@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { CoordError } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
+import { testWith } from '../with-fixture.ts'
 import { Ensemble, fails, Heard, openSession } from './fixture.ts'
 
 /** The outcome of a promise: its value, or its error code. */
@@ -12,9 +13,10 @@ async function ended(promise: Promise<{ data: string | undefined }>): Promise<st
   )
 }
 
+const test = testWith(() => Ensemble.start({ size: 3 }))
+
 describe('reads that wait for their turn', () => {
-  it('see what was written before them in their session, nothing that was behind, and are answered in order', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('see what was written before them in their session, nothing that was behind, and are answered in order', async (ensemble) => {
     const { follower } = ensemble
     await ensemble.until(follower.create('/n', '0'))
     const order: string[] = []
@@ -42,8 +44,7 @@ describe('reads that wait for their turn', () => {
     )
   })
 
-  it('get each its own result, or its own error, with the path as its caller wrote it', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('get each its own result, or its own error, with the path as its caller wrote it', async (ensemble) => {
     const { follower } = ensemble
     const app = follower.namespace<{ count: number }>('/app', { valueEncoding: 'json' })
     await ensemble.until(follower.create('/app'))
@@ -66,8 +67,7 @@ describe('reads that wait for their turn', () => {
     await assert.rejects(app.getData('no path'), TypeError)
   })
 
-  it('give data that is the caller’s own', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('give data that is the caller’s own', async (ensemble) => {
     const bytes = ensemble.follower.namespace('/', { valueEncoding: 'view' })
     const written = bytes.create('/n', Uint8Array.of(1, 2, 3))
     const reads = await ensemble.until(Promise.all([bytes.getData('/n'), bytes.getData('/n')]))
@@ -77,8 +77,7 @@ describe('reads that wait for their turn', () => {
     assert.deepEqual((await bytes.getData('/n')).data, Uint8Array.of(1, 2, 3))
   })
 
-  it('are more than go together, and answered all the same', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('are more than go together, and answered all the same', async (ensemble) => {
     const { follower } = ensemble
     const created = follower.create('/n', 'value')
     const reads = Array.from({ length: 2_500 }, () => follower.getData('/n'))
@@ -87,8 +86,7 @@ describe('reads that wait for their turn', () => {
     await created
   })
 
-  it('are followed by the event of a change that they do not show, and come behind that of one they do', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('are followed by the event of a change that they do not show, and come behind that of one they do', async (ensemble) => {
     const { follower } = ensemble
     await ensemble.until(follower.create('/n', '0'))
     const heard = new Heard()
@@ -119,8 +117,7 @@ describe('reads that wait for their turn', () => {
     }
   })
 
-  it('wait while no quorum serves, until their time is over, or their session', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('wait while no quorum serves, until their time is over, or their session', async (ensemble) => {
     const { follower } = ensemble
     const other = await ensemble.until(openSession(follower, 60_000))
     await ensemble.until(follower.create('/n', 'value'))
@@ -145,8 +142,7 @@ describe('reads that wait for their turn', () => {
     assert.equal(await ensemble.until(ended(other.getData('/n'))), 'COORD_SESSION_EXPIRED')
   })
 
-  it('are answered before the session is closed that was asked to right behind them', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('are answered before the session is closed that was asked to right behind them', async (ensemble) => {
     const session = await ensemble.until(openSession(ensemble.follower))
     const created = session.create('/n', 'value')
     const reads = [ended(session.getData('/n')), ended(session.getData('/n'))]
@@ -156,8 +152,7 @@ describe('reads that wait for their turn', () => {
     assert.deepEqual(await Promise.all([...reads, late]), ['value', 'value', 'COORD_CLOSED'])
   })
 
-  it('that may be aborted are, alone', async () => {
-    await using ensemble = await Ensemble.start({ size: 3 })
+  test('that may be aborted are, alone', async (ensemble) => {
     const { follower } = ensemble
     const created = follower.create('/n', 'value')
     const abort = new AbortController()

@@ -1,7 +1,7 @@
 /** The rows WT-… and WA-1 to WA-13 of README.md: which watches a change fires, in order. */
 import assert from 'node:assert/strict'
 import type { AclEntry, Coord } from '../../lib/index.ts'
-import { Ensemble, fails, Heard, openSession } from './fixture.ts'
+import { Ensemble, fails, Heard, openSession, test } from './fixture.ts'
 
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
 
@@ -17,9 +17,7 @@ async function listenAll(coord: Coord<string>, heard: Heard, paths: readonly str
 }
 
 describe('what triggers watches', () => {
-  it('WT-create: first the node’s own watches, then children of the parent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-create: first the node’s own watches, then children of the parent', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/p')
     await listenAll(coord, heard, ['/p', '/p/c'])
@@ -34,9 +32,9 @@ describe('what triggers watches', () => {
     ])
   })
 
-  it('WT-setData: the node’s own watches, also when the bytes are the same; nobody hears of children', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-setData: the node’s own watches, also when the bytes are the same; nobody hears of children', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/p/c', 'x', { parents: true })
     await listenAll(coord, heard, ['/p', '/p/c'])
@@ -44,9 +42,7 @@ describe('what triggers watches', () => {
     assert.deepEqual(heard.take(), ['D changed /p/c', 'P changed /p/c', 'R changed /p/c', 'R changed /p/c'])
   })
 
-  it('WT-delete: the node’s watches, its children watches, then children of the parent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-delete: the node’s watches, its children watches, then children of the parent', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/p/c', 'x', { parents: true })
     await listenAll(coord, heard, ['/p', '/p/c'])
@@ -68,9 +64,7 @@ describe('what triggers watches', () => {
     ])
   })
 
-  it('WT-none: setAcl, check, the usage of a quota and reads trigger nothing', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-none: setAcl, check, the usage of a quota and reads trigger nothing', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/p')
     await coord.setQuota('/p', { count: 10 })
@@ -86,9 +80,9 @@ describe('what triggers watches', () => {
     )
   })
 
-  it('WT-close: a deletion for each ephemeral node, with one zxid; children of the parent once or for each', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-close: a deletion for each ephemeral node, with one zxid; children of the parent once or for each', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/p')
     const session = await openSession(coord)
@@ -105,9 +99,7 @@ describe('what triggers watches', () => {
     assert.equal(of('R').length, 3)
   })
 
-  it('WT-close, differs: the nodes of a session go in the order in which they were created', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WT-close, differs: the nodes of a session go in the order in which they were created', async (ensemble, coord) => {
     const heard = new Heard()
     const session = await openSession(coord)
     for (const path of ['/2', '/1', '/3']) await session.create(path, undefined, { mode: 'ephemeral' })
@@ -130,9 +122,9 @@ describe('what triggers watches', () => {
 })
 
 describe('watches', () => {
-  it('WA-1: one event for a change, path and session; one function is called once, three are called each', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-1: one event for a change, path and session; one function is called once, three are called each', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     const one = heard.by('one')
     const register = async (listeners: (() => (event: never) => void)[]): Promise<void> => {
@@ -149,9 +141,7 @@ describe('watches', () => {
     assert.deepEqual(heard.take().sort(), ['1 deleted /n', '2 deleted /n', '3 deleted /n'])
   })
 
-  it('WA-2: a one-shot watch is gone when it fired; exists and getData share theirs', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-2: a one-shot watch is gone when it fired; exists and getData share theirs', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/n')
     await coord.exists('/n', { watch: heard.by('exists') })
@@ -168,9 +158,7 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['children children /n'])
   })
 
-  it('WA-3: exists waits for a missing node; getData and getChildren of one leave nothing', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-3: exists waits for a missing node; getData and getChildren of one leave nothing', async ({ coord }) => {
     const heard = new Heard()
     await coord.exists('/n', { watch: heard.by('exists') })
     await fails('COORD_NO_NODE', coord.getData('/n', { watch: heard.by('data') }))
@@ -179,9 +167,9 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['exists created /n'])
   })
 
-  it('WA-4: persistent watches stay, also over the deletion of their node; no state is delivered at first', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-4: persistent watches stay, also over the deletion of their node; no state is delivered at first', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/there')
     for (const path of ['/there', '/missing']) {
@@ -217,9 +205,7 @@ describe('watches', () => {
     await assert.rejects(coord.addWatch('/n', 'persistent', 'no function' as never), TypeError)
   })
 
-  it('WA-5: the kinds of one session on one path are independent', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-5: the kinds of one session on one path are independent', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/n')
     await coord.addWatch('/n', 'persistent-recursive', heard.by('R'))
@@ -235,9 +221,9 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['R changed /n', 'R deleted /n/c'])
   })
 
-  it('WA-6: who may not read a node does not hear of it; a one-shot watch is used up all the same', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-6: who may not read a node does not hear of it; a one-shot watch is used up all the same', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/n', undefined, { acl: only('cdrwa') })
     await (await openSession(coord)).getData('/n', { watch: heard.by('D') })
@@ -261,9 +247,9 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['S created /secret', 'S deleted /secret'])
   })
 
-  it('WA-7: an event comes before the reply that shows the change, its own writer’s too, and carries the zxid', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-7: an event comes before the reply that shows the change, its own writer’s too, and carries the zxid', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/n')
     const zxids: bigint[] = []
@@ -412,9 +398,7 @@ describe('watches', () => {
     ])
   })
 
-  it('WA-11: the watches of a session that is over are gone', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-11: the watches of a session that is over are gone', async (ensemble, coord) => {
     const heard = new Heard()
     const session = await openSession(coord)
     await session.addWatch('/n', 'persistent', heard.by('P'))
@@ -426,9 +410,9 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), [])
   })
 
-  it('WA-12: removeWatches removes a listener, a kind or all of a path; NO_WATCHER where there is none', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-12: removeWatches removes a listener, a kind or all of a path; NO_WATCHER where there is none', async ({
+    coord,
+  }) => {
     const heard = new Heard()
     await coord.create('/n')
     const [first, second] = [heard.by('1'), heard.by('2')]
@@ -452,9 +436,7 @@ describe('watches', () => {
     await assert.rejects(coord.removeWatches('/n', 'unheard-of' as never), TypeError)
   })
 
-  it('WA-12: a listener that is being set while another one is removed is heard', async () => {
-    await using ensemble = await Ensemble.start()
-    const { coord } = ensemble
+  test('WA-12: a listener that is being set while another one is removed is heard', async ({ coord }) => {
     const heard = new Heard()
     await coord.create('/n')
     const first = heard.by('first')

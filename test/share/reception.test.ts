@@ -5,7 +5,7 @@ import { encodeValue } from '../../lib/remote/value-bytes.ts'
 import type { MemberView } from '../../lib/remote-member/member-view.ts'
 import { Reception } from '../../lib/share/reception.ts'
 import { HandClient } from '../remote/hand-client.ts'
-import { Ensemble } from '../semantics/fixture.ts'
+import { type Ensemble, test } from '../semantics/fixture.ts'
 
 const view = { kind: 'view' } as MemberView
 
@@ -23,8 +23,7 @@ function withDeepField(message: object): Uint8Array {
 }
 
 describe('the host of a shared member', () => {
-  it('reads nothing of a message that its protocol does not have', async () => {
-    await using ensemble = await Ensemble.start()
+  test('reads nothing of a message that its protocol does not have', async (ensemble) => {
     const reception = receptionOf(ensemble)
     const client = visitorOf(ensemble, reception)
     const link = 'ab'.repeat(16)
@@ -39,8 +38,7 @@ describe('the host of a shared member', () => {
     reception.close()
   })
 
-  it('ends a connection that begins with anything else', async () => {
-    await using ensemble = await Ensemble.start()
+  test('ends a connection that begins with anything else', async (ensemble) => {
     const reception = receptionOf(ensemble)
     for (const message of [1, {}, { kind: 'view' }, { kind: 'operate', purpose: 'x' }, { kind: 'calls', calls: [] }]) {
       const client = visitorOf(ensemble, reception)
@@ -50,8 +48,7 @@ describe('the host of a shared member', () => {
     }
   })
 
-  it('lets sessions wait until it serves, those of tools, too', async () => {
-    await using ensemble = await Ensemble.start()
+  test('lets sessions wait until it serves, those of tools, too', async (ensemble) => {
     let serve = (): void => {}
     const served = new Promise<void>((resolve) => {
       serve = resolve
@@ -68,8 +65,7 @@ describe('the host of a shared member', () => {
     reception.close()
   })
 
-  it('tells a process of an earlier release that it cannot share a store of a higher level', async () => {
-    await using ensemble = await Ensemble.start()
+  test('tells a process of an earlier release that it cannot share a store of a higher level', async (ensemble) => {
     const reception = receptionOf(ensemble, undefined, 4)
     const [session, viewer, current] = [1, 2, 3].map(() => visitorOf(ensemble, reception)) as [
       HandClient,
@@ -90,8 +86,7 @@ describe('the host of a shared member', () => {
     reception.close()
   })
 
-  it('tells a process that reads nothing no more how the member stands', async () => {
-    await using ensemble = await Ensemble.start()
+  test('tells a process that reads nothing no more how the member stands', async (ensemble) => {
     const reception = receptionOf(ensemble)
     const told: unknown[] = []
     let bufferedBytes = 0

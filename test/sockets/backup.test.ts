@@ -8,7 +8,7 @@ import { ClassicLevel } from 'classic-level'
 import { type Coord, type JoinOptions, joinEnsemble, verifySnapshot } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { released } from '../released/build.ts'
-import { founders, refusesMisuse, rejectsWith, until, World } from './fixture.ts'
+import { founders, refusesMisuse, rejectsWith, test, until, type World } from './fixture.ts'
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
@@ -31,8 +31,7 @@ async function backup(world: World, count = 20): Promise<{ readonly coord: Coord
 }
 
 describe('exportSnapshot', () => {
-  it('writes the tree at one zxid, and says what it wrote', async () => {
-    await using world = new World()
+  test('writes the tree at one zxid, and says what it wrote', async (world) => {
     const { coord, file } = await backup(world)
     const seen: number[] = []
     const info = await coord.exportSnapshot(file, { onProgress: ({ records }) => seen.push(records) })
@@ -45,8 +44,7 @@ describe('exportSnapshot', () => {
     assert.equal(JSON.parse(JSON.stringify(info)).zxid, `${info.zxid}`)
   })
 
-  it('writes a sound file where the last value fills a part of it, and reads what version 0.1.0 wrote then', async () => {
-    await using world = new World()
+  test('writes a sound file where the last value fills a part of it, and reads what version 0.1.0 wrote then', async (world) => {
     const earlier = await released('0.1.0')
     for (const [index, joinAny] of [joinEnsemble, earlier.joinEnsemble].entries()) {
       await using coord = await joinAny()
@@ -62,8 +60,7 @@ describe('exportSnapshot', () => {
     }
   })
 
-  it('holds what was there when it was called, whatever is written meanwhile', async () => {
-    await using world = new World()
+  test('holds what was there when it was called, whatever is written meanwhile', async (world) => {
     const coord = await world.join()
     for (let index = 0; index < 600; index += 1) void coord.create(`/before-${index}`, text('x'))
     await coord.sync()
@@ -88,8 +85,7 @@ describe('exportSnapshot', () => {
     assert.equal(info.zxid < coord.member.lastZxid, true)
   })
 
-  it('leaves what was there before, and nothing beside it, where it fails or is aborted', async () => {
-    await using world = new World()
+  test('leaves what was there before, and nothing beside it, where it fails or is aborted', async (world) => {
     const { coord, file } = await backup(world, 600)
     const before = await readFile(file)
     const cut = new AbortController()
@@ -104,8 +100,7 @@ describe('exportSnapshot', () => {
     await rejectsWith('COORD_CLOSED', coord.exportSnapshot(file))
   })
 
-  it('never stops the event loop for long', async () => {
-    await using world = new World()
+  test('never stops the event loop for long', async (world) => {
     const coord = await world.join()
     const data = new Uint8Array(1_000)
     const created = Array.from({ length: 5_000 }, (_, index) => coord.create(`/n-${index}`, data))
@@ -130,8 +125,7 @@ describe('exportSnapshot', () => {
 })
 
 describe('verifySnapshot', () => {
-  it('finds a changed byte, wherever it is, and a file that is cut short or too long', async () => {
-    await using world = new World()
+  test('finds a changed byte, wherever it is, and a file that is cut short or too long', async (world) => {
     const { file } = await backup(world)
     const sound = await readFile(file)
     const other = `${file}.other`
@@ -152,8 +146,7 @@ describe('verifySnapshot', () => {
     await rejectsWith('COORD_SNAPSHOT_DAMAGED', verifySnapshot(other), /does not begin like a snapshot/)
   }).timeout(60_000)
 
-  it('tells a later format from damage, and a file that cannot be read from both', async () => {
-    await using world = new World()
+  test('tells a later format from damage, and a file that cannot be read from both', async (world) => {
     const { file } = await backup(world)
     const later = await readFile(file)
     later.writeUInt16BE(2, 8)
@@ -169,8 +162,7 @@ describe('verifySnapshot', () => {
 })
 
 describe('restoreFrom', () => {
-  it('founds with the tree as it was: data, versions, zxids; later zxids; no session and nothing of theirs', async () => {
-    await using world = new World()
+  test('founds with the tree as it was: data, versions, zxids; later zxids; no session and nothing of theirs', async (world) => {
     const { coord: old, file } = await backup(world)
     const last = old.member.lastZxid
     const coord = await world.join({ name: 'new', restoreFrom: file })
@@ -206,8 +198,7 @@ describe('restoreFrom', () => {
     )
   })
 
-  it('restores an ensemble of three; only one of them needs the file', async () => {
-    await using world = new World()
+  test('restores an ensemble of three; only one of them needs the file', async (world) => {
     const { coord: old, file } = await backup(world)
     const [a, b, c] = founders(await freePorts(3)) as [JoinOptions, JoinOptions, JoinOptions]
     const coords = await Promise.all([
@@ -233,8 +224,7 @@ describe('restoreFrom', () => {
     assert.deepEqual((await coords[0].getData('/app/n-3', { consistency: 'linearizable' })).data, text('value 3'))
   }).timeout(120_000)
 
-  it('of all founders with the same file founds one ensemble; with different files none', async () => {
-    await using world = new World()
+  test('of all founders with the same file founds one ensemble; with different files none', async (world) => {
     const { coord: old, file } = await backup(world)
     const options = founders(await freePorts(3), { restoreFrom: file })
     const coords = await Promise.all(options.map((one) => world.join(one)))
@@ -254,8 +244,7 @@ describe('restoreFrom', () => {
     assert.ok(codes.includes('COORD_FOUNDERS_DIFFER'), codes.join())
   }).timeout(60_000)
 
-  it('may stay: a restart, or a founder that forgot, finds the ensemble that began with this file', async () => {
-    await using world = new World()
+  test('may stay: a restart, or a founder that forgot, finds the ensemble that began with this file', async (world) => {
     const { file } = await backup(world)
     const folder = world.folder()
     const first = await world.join({ name: 'one', restoreFrom: file, storage: new ClassicLevel(folder) })
@@ -270,8 +259,7 @@ describe('restoreFrom', () => {
     await (await world.join({ restoreFrom: `${file}.copy`, name: 'one', storage: new ClassicLevel(folder) })).close()
   })
 
-  it('is refused where there is an ensemble already, in the store or among the peers', async () => {
-    await using world = new World()
+  test('is refused where there is an ensemble already, in the store or among the peers', async (world) => {
     const { file } = await backup(world)
     const folder = world.folder()
     const alone = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
@@ -294,8 +282,7 @@ describe('restoreFrom', () => {
     await (coords.find((coord) => coord !== leaving) as Coord).create('/goes-on')
   }).timeout(60_000)
 
-  it('from a damaged file founds nothing', async () => {
-    await using world = new World()
+  test('from a damaged file founds nothing', async (world) => {
     const { file } = await backup(world)
     const bytes = await readFile(file)
     bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] as number) ^ 1

@@ -18,7 +18,7 @@ import {
 } from '../../lib/wire/handshake.ts'
 import { freePorts } from '../free-ports.ts'
 import { listenOn, rawSocket } from '../loopback.ts'
-import { addressAt, founders, quick, rejectsWith, until, World } from './fixture.ts'
+import { addressAt, founders, quick, rejectsWith, test, until } from './fixture.ts'
 
 type Three<T> = readonly [T, T, T]
 
@@ -30,8 +30,7 @@ async function joining(port: number, options: JoinOptions = {}): Promise<JoinOpt
 }
 
 describe('joining where the peer', () => {
-  it('does not listen: the time-out names it and says so', async () => {
-    await using world = new World()
+  test('does not listen: the time-out names it and says so', async (world) => {
     const [port] = (await freePorts(1)) as [number]
     const error = await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), /within 700 ms/)
     assert.match(error.message, new RegExp(`nothing listens at ws://127\\.0\\.0\\.1:${port}/`))
@@ -55,16 +54,14 @@ describe('joining where the peer', () => {
     ],
   ]
   for (const [title, create, text] of others)
-    it(title, async () => {
-      await using world = new World()
+    test(title, async (world) => {
       const server = create()
       world.defer(() => server.close())
       const port = await listenOn(server)
       await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), new RegExp(`127\\.0\\.0\\.1:${port}${text}`))
     })
 
-  it('has another secret: access is denied', async () => {
-    await using world = new World()
+  test('has another secret: access is denied', async (world) => {
     const [one, two] = founders(await freePorts(2), { joinTimeoutMs: 1500 }) as [JoinOptions, JoinOptions]
     await Promise.all([
       rejectsWith('COORD_ACCESS_DENIED', world.join({ ...one, secret: 'one' }), /secrets differ/),
@@ -72,8 +69,7 @@ describe('joining where the peer', () => {
     ])
   })
 
-  it('has a secret, and this one none: access is denied', async () => {
-    await using world = new World()
+  test('has a secret, and this one none: access is denied', async (world) => {
     const ports = await freePorts(4)
     await Promise.all(founders(ports.slice(0, 3), { secret: 'same' }).map((each) => world.join(each)))
     const peers = ports.slice(0, 3).map(addressAt)
@@ -82,8 +78,7 @@ describe('joining where the peer', () => {
     await world.join({ ...options, secret: 'same', joinTimeoutMs: 10_000 })
   })
 
-  it('shows its secret nowhere: neither what is printed, nor errors, warnings, explanations and diagnostics', async () => {
-    await using world = new World()
+  test('shows its secret nowhere: neither what is printed, nor errors, warnings, explanations and diagnostics', async (world) => {
     const secret = 'open sesame 4711'
     const shown: unknown[] = []
     const listen = (message: unknown): void => void shown.push(message)
@@ -108,8 +103,7 @@ describe('joining where the peer', () => {
     assert.ok(!JSON.stringify(first.explain()).includes('sesame'))
   })
 
-  it('lists other founders: both say which lists differ', async () => {
-    await using world = new World()
+  test('lists other founders: both say which lists differ', async (world) => {
     const ports = (await freePorts(3)) as unknown as Three<number>
     const [one, two] = founders(ports.slice(0, 2)) as [JoinOptions, JoinOptions]
     const peers = ports.map(addressAt)
@@ -122,8 +116,7 @@ describe('joining where the peer', () => {
 })
 
 describe('a join that is under way', () => {
-  it('ends with its signal, and leaves nothing behind', async () => {
-    await using world = new World()
+  test('ends with its signal, and leaves nothing behind', async (world) => {
     const [free] = (await freePorts(1)) as [number]
     const options = await joining(free, { joinTimeoutMs: 60_000 })
     const abort = new AbortController()
@@ -143,8 +136,7 @@ describe('a join that is under way', () => {
 })
 
 describe("the application's own server", () => {
-  it('may begin to listen later: joining waits for it', async () => {
-    await using world = new World()
+  test('may begin to listen later: joining waits for it', async (world) => {
     const server = createHttpServer((_request, response) => response.end('of the application'))
     const [port] = (await freePorts(1)) as [number]
     const path = '/coord'
@@ -164,8 +156,7 @@ describe("the application's own server", () => {
     }
   })
 
-  it('that never listens is named by the time-out', async () => {
-    await using world = new World()
+  test('that never listens is named by the time-out', async (world) => {
     const server = createHttpServer()
     const [port] = (await freePorts(1)) as [number]
     const options = { listen: { server }, secret: 's', peers: [addressAt(port)], joinTimeoutMs: 200 }
@@ -359,8 +350,7 @@ describe('members keep serving when a stranger', () => {
     },
   }
 
-  it('does any of these', async () => {
-    await using world = new World()
+  test('does any of these', async (world) => {
     const ports = await freePorts(3)
     const coords = (await Promise.all(founders(ports).map((each) => world.join(each)))) as unknown as Three<Coord>
     const states: string[] = []
@@ -378,8 +368,7 @@ describe('members keep serving when a stranger', () => {
     assert.ok(!states.includes('lost'), states.join())
   })
 
-  it('opens one connection after the other and says nothing: honest handshakes get through', async () => {
-    await using world = new World()
+  test('opens one connection after the other and says nothing: honest handshakes get through', async (world) => {
     const [port] = (await freePorts(1)) as [number]
     const coord = await world.join({ listen: { port } })
     const silent: WebSocket[] = []

@@ -6,7 +6,7 @@ import type { Coord, JoinOptions } from '../../lib/index.ts'
 import { byHostName } from '../adapters/named-certificates.ts'
 import { countingLinks } from '../ensembles/counting-links.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, founders, quick, rejectsWith, until, World } from './fixture.ts'
+import { addressAt, founders, quick, rejectsWith, test, until, World } from './fixture.ts'
 
 async function foundTwo(world: World): Promise<{ readonly addresses: readonly string[]; readonly port: number }> {
   const ports = await freePorts(3)
@@ -29,8 +29,7 @@ async function takesPart(coord: Coord): Promise<void> {
 }
 
 describe('a member that discovers the others', () => {
-  it('joins by a function, one half of the answers at a time', async () => {
-    await using world = new World()
+  test('joins by a function, one half of the answers at a time', async (world) => {
     const { addresses, port } = await foundTwo(world)
     let asked = 0
     const peers = async (): Promise<readonly string[]> => {
@@ -45,8 +44,7 @@ describe('a member that discovers the others', () => {
     await until('it knows all of them', () => coord.member.members.length === 3)
   })
 
-  it('joins by a file that somebody writes meanwhile', async () => {
-    await using world = new World()
+  test('joins by a file that somebody writes meanwhile', async (world) => {
     const { addresses, port } = await foundTwo(world)
     const file = join(world.folder(), 'peers')
     const coord = await world.join({ ...joiner(port, { file }), waitFor: 'start' })
@@ -60,8 +58,7 @@ describe('a member that discovers the others', () => {
     await takesPart(coord)
   })
 
-  it('joins by DNS, and by a port of its own', async () => {
-    await using world = new World()
+  test('joins by DNS, and by a port of its own', async (world) => {
     const { addresses, port } = await foundTwo(world)
     // The members listen on different ports of one host, so this name leads to one of them.
     const first = Number(new URL(addresses[0] as string).port)
@@ -72,8 +69,7 @@ describe('a member that discovers the others', () => {
     await (await world.join(joiner(port, discovery))).create('/again')
   })
 
-  it('joins by DNS where certificates are made out for the name alone', async () => {
-    await using world = new World()
+  test('joins by DNS where certificates are made out for the name alone', async (world) => {
     const [port, own] = (await freePorts(2)) as [number, number]
     const tls = byHostName
     await world.join({ name: 'founder', listen: { port }, peers: [`wss://localhost:${port}`], tls, timing: quick })
@@ -103,8 +99,7 @@ describe('a member that discovers the others', () => {
     })
   })
 
-  it('MB8: never founds, however many of them find each other, and says what it saw', async () => {
-    await using world = new World()
+  test('MB8: never founds, however many of them find each other, and says what it saw', async (world) => {
     const ports = await freePorts(3)
     const peers = async (): Promise<readonly string[]> => ports.map(addressAt)
     const joins = ports.map((port, index) =>
@@ -114,16 +109,14 @@ describe('a member that discovers the others', () => {
     await Promise.all(joins.map((join) => rejectsWith('COORD_TIMEOUT', join, text)))
   })
 
-  it('that finds nobody says why', async () => {
-    await using world = new World()
+  test('that finds nobody says why', async (world) => {
     const [port] = (await freePorts(1)) as [number]
     const peers = (): Promise<never> => Promise.reject(new Error('the registry is down'))
     const joining = world.join({ ...joiner(port, peers), joinTimeoutMs: 300 })
     await rejectsWith('COORD_TIMEOUT', joining, /a function of the application: the registry is down/)
   })
 
-  it('joins founders that are started behind it', async () => {
-    await using world = new World()
+  test('joins founders that are started behind it', async (world) => {
     const ports = await freePorts(3)
     const listed = ports.slice(0, 2)
     const coord = world.join(joiner(ports[2] as number, async () => listed.map(addressAt)))

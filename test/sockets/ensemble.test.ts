@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, followersOf, founders, leaderOf, quick, rejectsWith, until, World } from './fixture.ts'
+import { addressAt, followersOf, founders, leaderOf, quick, rejectsWith, test, until } from './fixture.ts'
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 const textOf = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
@@ -24,8 +24,7 @@ async function settled(coords: readonly Coord[]): Promise<{ leader: Coord; follo
 }
 
 describe('three members', () => {
-  it('found together, and each knows all', async () => {
-    await using world = new World()
+  test('found together, and each knows all', async (world) => {
     const coords = await world.found(3)
     const { leader } = await settled(coords)
     for (const { member } of coords) {
@@ -37,8 +36,7 @@ describe('three members', () => {
     }
   })
 
-  it('have one tree: a write of one is read on the others after sync, or linearizably', async () => {
-    await using world = new World()
+  test('have one tree: a write of one is read on the others after sync, or linearizably', async (world) => {
     const coords = await world.found(3)
     await coords[0]?.create('/a', text('0'))
     for (let round = 0; round < 20; round++) {
@@ -54,8 +52,7 @@ describe('three members', () => {
     }
   })
 
-  it('carry causality by a zxid from one to another', async () => {
-    await using world = new World()
+  test('carry causality by a zxid from one to another', async (world) => {
     const coords = await world.found(3)
     for (let round = 0; round < 20; round++) {
       const { stat } = await (coords[round % 3] as Coord).createWithStat(`/n-${round}`)
@@ -66,8 +63,7 @@ describe('three members', () => {
     }
   })
 
-  it('take 1,000 pipelined writes of each: each arrives once, in the order of its session', async () => {
-    await using world = new World()
+  test('take 1,000 pipelined writes of each: each arrives once, in the order of its session', async (world) => {
     const coords = await world.found(3)
     const each = 1000
     await coords[0]?.create('/log')
@@ -90,8 +86,7 @@ describe('three members', () => {
     }
   })
 
-  it('go on when one closes, and take it back under its name', async () => {
-    await using world = new World()
+  test('go on when one closes, and take it back under its name', async (world) => {
     const ports = await freePorts(3)
     const options = founders(ports)
     const coords = await Promise.all(options.map((each) => world.join(each)))
@@ -109,8 +104,7 @@ describe('three members', () => {
     assert.ok(leader.member.members.some((each) => each.id === back.member.id))
   })
 
-  it('take somebody who is no founder', async () => {
-    await using world = new World()
+  test('take somebody who is no founder', async (world) => {
     const ports = await freePorts(4)
     const coords = await Promise.all(founders(ports.slice(0, 3)).map((each) => world.join(each)))
     await coords[0]?.create('/a', text('x'))
@@ -120,8 +114,7 @@ describe('three members', () => {
     await fourth.create('/b')
   })
 
-  it('refuse a second live member of the same name', async () => {
-    await using world = new World()
+  test('refuse a second live member of the same name', async (world) => {
     const ports = await freePorts(4)
     await Promise.all(founders(ports.slice(0, 3)).map((each) => world.join(each)))
     const peers = ports.slice(0, 3).map(addressAt)
@@ -131,8 +124,7 @@ describe('three members', () => {
 })
 
 describe('a leader that closes under pipelined writes', () => {
-  it('hands over: every write of the others is there exactly once', async () => {
-    await using world = new World()
+  test('hands over: every write of the others is there exactly once', async (world) => {
     const coords = await world.found(3)
     const { leader, followers } = await settled(coords)
     await leader.create('/q')

@@ -9,6 +9,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, CoordError, type ErrorCode, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
+import type { TestWith } from '../with-fixture.ts'
+import { testWith } from '../with-fixture.ts'
 
 export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
 
@@ -76,6 +78,9 @@ export class World implements AsyncDisposable {
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
   }
 }
+
+/** A test with a world of its own. */
+export const test: TestWith<[World]> = testWith(() => new World())
 
 /** Waits for a rejection with this code and returns it. */
 export async function rejectsWith(code: ErrorCode, promise: Promise<unknown>, text?: RegExp): Promise<CoordError> {

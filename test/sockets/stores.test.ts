@@ -9,13 +9,12 @@ import type { Coord, JoinOptions } from '../../lib/index.ts'
 import type { Storage } from '../../lib/ports/storage.ts'
 import { memoryStorage } from '../../lib/testing/index.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, followersOf, founders, rejectsWith, until, World } from './fixture.ts'
+import { addressAt, followersOf, founders, rejectsWith, test, until, World } from './fixture.ts'
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
 describe('a durable member', () => {
-  it('has everything after a restart, under the id that it had', async () => {
-    await using world = new World()
+  test('has everything after a restart, under the id that it had', async (world) => {
     const folder = world.folder()
     const first = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
     const { id, clusterId, epoch } = first.member
@@ -30,8 +29,7 @@ describe('a durable member', () => {
     assert.ok(second.member.epoch > epoch)
   })
 
-  it('says how many entries it has written, and in how many commits', async () => {
-    await using world = new World()
+  test('says how many entries it has written, and in how many commits', async (world) => {
     const coord = await world.join({ name: 'one', storage: new ClassicLevel(world.folder()) })
     const before = coord.member.written
     await Promise.all(Array.from({ length: 100 }, (_, index) => coord.create(`/n-${index}`)))
@@ -43,8 +41,7 @@ describe('a durable member', () => {
     assert.deepEqual(inMemory.member.written, { commits: 0, entries: 0 })
   })
 
-  it('takes another port after a restart, where it is alone', async () => {
-    await using world = new World()
+  test('takes another port after a restart, where it is alone', async (world) => {
     const folder = world.folder()
     for (const port of await freePorts(2)) {
       const storage = new ClassicLevel(folder)
@@ -54,8 +51,7 @@ describe('a durable member', () => {
     }
   })
 
-  it('begins at another port where it was killed before it had founded its ensemble, at any write', async () => {
-    await using world = new World()
+  test('begins at another port where it was killed before it had founded its ensemble, at any write', async (world) => {
     for (let written = 0; written < 6; written += 1) {
       const folder = world.folder()
       const storage = new FileStorage(folder)
@@ -77,8 +73,7 @@ describe('a durable member', () => {
     }
   })
 
-  it('whose store is damaged says so, and what to do', async () => {
-    await using world = new World()
+  test('whose store is damaged says so, and what to do', async (world) => {
     const folder = world.folder()
     const coord = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
     for (let index = 0; index < 10; index++) await coord.create(`/n-${index}`, text('x'.repeat(100)))
@@ -91,8 +86,7 @@ describe('a durable member', () => {
     await store.close()
   })
 
-  it('that holds a request which this version cannot read counts as damaged before anything is applied', async () => {
-    await using world = new World()
+  test('that holds a request which this version cannot read counts as damaged before anything is applied', async (world) => {
     const storage = memoryStorage()
     const coord = await world.join({ name: 'one', storage })
     await coord.create('/a')
@@ -114,8 +108,7 @@ describe('a durable member', () => {
     await rejectsWith('COORD_STORE_DAMAGED', world.join({ name: 'one', storage: later }), /damaged/)
   })
 
-  it('whose database lost its file CURRENT says that it is damaged, and leaves the rest alone', async () => {
-    await using world = new World()
+  test('whose database lost its file CURRENT says that it is damaged, and leaves the rest alone', async (world) => {
     const folder = world.folder()
     const coord = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
     await coord.create('/a', text('x'))
@@ -142,8 +135,7 @@ describe('a durable member', () => {
     }).timeout(120_000)
   }
 
-  it('LG9: whose database lost the end of its log, which had been synced, is told by the others, and begins anew', async () => {
-    await using world = new World()
+  test('LG9: whose database lost the end of its log, which had been synced, is told by the others, and begins anew', async (world) => {
     const options = founders(await freePorts(3)).map((one) => ({ ...one, folder: world.folder() }))
     const start = ({ folder, ...one }: (typeof options)[number]): Promise<Coord> =>
       world.join({ ...one, storage: new ClassicLevel(folder) })
@@ -163,8 +155,7 @@ describe('a durable member', () => {
     assert.equal((await back.getChildren('/')).children.length, 31)
   }).timeout(120_000)
 
-  it('LG13: is refused the store of a member of another name', async () => {
-    await using world = new World()
+  test('LG13: is refused the store of a member of another name', async (world) => {
     const folder = world.folder()
     const coord = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
     await coord.close()
@@ -172,8 +163,7 @@ describe('a durable member', () => {
     await (await world.join({ name: 'one', storage: new ClassicLevel(folder) })).close()
   })
 
-  it('that was alone takes others in later', async () => {
-    await using world = new World()
+  test('that was alone takes others in later', async (world) => {
     const folder = world.folder()
     const alone = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
     await alone.create('/before', text('x'))
@@ -185,8 +175,7 @@ describe('a durable member', () => {
     assert.deepEqual((await other.getData('/before', { consistency: 'linearizable' })).data, text('x'))
   })
 
-  it('says whom it waits for when it is started alone again', async () => {
-    await using world = new World()
+  test('says whom it waits for when it is started alone again', async (world) => {
     const folder = world.folder()
     const alone = await world.join({ name: 'member-1', storage: new FileStorage(folder) })
     await alone.close()
@@ -212,8 +201,7 @@ describe('a durable member', () => {
 })
 
 describe('a durable member of another ensemble', () => {
-  it('LG13: does not join: it says which ensembles they are', async () => {
-    await using world = new World()
+  test('LG13: does not join: it says which ensembles they are', async (world) => {
     const [one, two, three] = await freePorts(3)
     const folder = world.folder()
     const peers = [one, two].map((port) => addressAt(port as number))
@@ -239,8 +227,7 @@ describe('a durable member of another ensemble', () => {
 })
 
 describe('a member over a database that forgets', () => {
-  it('opens and closes it, and writes nothing: nobody would ever read it', async () => {
-    await using world = new World()
+  test('opens and closes it, and writes nothing: nobody would ever read it', async (world) => {
     const storage = new MemoryLevel<string, string>()
     let batches = 0
     const batch = storage.batch.bind(storage) as (...given: unknown[]) => never

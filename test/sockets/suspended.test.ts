@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type Coord, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, founders, leaderOf, rejectsWith, until, World } from './fixture.ts'
+import { addressAt, founders, leaderOf, rejectsWith, test, until, type World } from './fixture.ts'
 import { Gate } from './gate.ts'
 
 /** One of three founders, without the others. */
@@ -32,8 +32,7 @@ async function gated(world: World, options: JoinOptions): Promise<Gated> {
 }
 
 describe("waitFor: 'start'", () => {
-  it('resolves at once, suspended; ready() waits for the quorum', async () => {
-    await using world = new World()
+  test('resolves at once, suspended; ready() waits for the quorum', async (world) => {
     const [first, second, third] = founders(await freePorts(3)) as [JoinOptions, JoinOptions, JoinOptions]
     const coord = await world.join({ ...first, waitFor: 'start' })
     assert.equal(coord.state, 'suspended')
@@ -58,8 +57,7 @@ describe("waitFor: 'start'", () => {
 })
 
 describe('calls without a quorum', () => {
-  it('wait for requestTimeoutMs, reads too; then they were certainly not sent', async () => {
-    await using world = new World()
+  test('wait for requestTimeoutMs, reads too; then they were certainly not sent', async (world) => {
     const coord = await world.join(await lonely({ requestTimeoutMs: 200 }))
     const started = performance.now()
     const errors = await Promise.all([
@@ -71,8 +69,7 @@ describe('calls without a quorum', () => {
     assert.ok(errors.every(({ retryable }) => retryable))
   })
 
-  it('can be given up by their signal', async () => {
-    await using world = new World()
+  test('can be given up by their signal', async (world) => {
     const coord = await world.join(await lonely())
     await assert.rejects(coord.create('/a', undefined, { signal: AbortSignal.timeout(20) }), { code: 'ABORT_ERR' })
     await assert.rejects(coord.openSession({ signal: AbortSignal.timeout(20) }), { code: 'ABORT_ERR' })
@@ -90,8 +87,7 @@ describe('calls without a quorum', () => {
 })
 
 describe('a leader that is cut off', () => {
-  it('is suspended; what it had sent is COORD_CONNECTION_LOSS, what it had not COORD_NO_QUORUM', async () => {
-    await using world = new World()
+  test('is suspended; what it had sent is COORD_CONNECTION_LOSS, what it had not COORD_NO_QUORUM', async (world) => {
     const { leader, cutLeader, heal } = await gated(world, { requestTimeoutMs: 2500, sessionTimeoutMs: 30_000 })
     await leader.create('/a')
     cutLeader()
@@ -108,8 +104,7 @@ describe('a leader that is cut off', () => {
     await leader.create('/after')
   })
 
-  it('gets its session back in time, and everything it was asked is done once', async () => {
-    await using world = new World()
+  test('gets its session back in time, and everything it was asked is done once', async (world) => {
     const { leader, cutLeader, heal, coords } = await gated(world, { sessionTimeoutMs: 30_000 })
     await leader.create('/a')
     const { id } = leader.session
@@ -135,8 +130,7 @@ describe('a leader that is cut off', () => {
     )
   })
 
-  it('loses its session after the timeout; its client opens another one by itself', async () => {
-    await using world = new World()
+  test('loses its session after the timeout; its client opens another one by itself', async (world) => {
     const { leader, cutLeader, heal, coords } = await gated(world, { sessionTimeoutMs: 1500, requestTimeoutMs: 20_000 })
     await leader.create('/here', undefined, { mode: 'ephemeral' })
     const own = await leader.openSession()

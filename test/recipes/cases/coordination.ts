@@ -1,9 +1,12 @@
 /** Barriers, counters, names and ids, on any stage. */
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function coordinationCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 1 }), 'clients')
+
   describe('a barrier', () => {
     it('holds everybody back until it is removed, through lost sessions', async () => {
       await using stage = await open({ size: 3, seed: 1, sessionTimeoutMs: 4_000 })
@@ -30,9 +33,7 @@ export function coordinationCases(open: OpenStage): void {
       await stage.until(b.barrier('/gate').wait())
     })
 
-    it('lets a waiter go that has had enough', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('lets a waiter go that has had enough', async (stage, [a]) => {
       await a.barrier('/gate').set()
       const abort = new AbortController()
       const waiting = a.barrier('/gate').wait({ signal: abort.signal })
@@ -41,8 +42,7 @@ export function coordinationCases(open: OpenStage): void {
       await assert.rejects(waiting, { name: 'AbortError' })
     })
 
-    it('ends a wait when its client is closed', async () => {
-      await using stage = await open({ size: 1 })
+    test('ends a wait when its client is closed', async (stage) => {
       const namespace = stage.clients[0].namespace('/app')
       await namespace.barrier('/gate').set()
       const waiting = namespace.barrier('/gate').wait()
@@ -137,9 +137,7 @@ export function coordinationCases(open: OpenStage): void {
       await stage.until(Promise.all([entering, one.enter()]))
     })
 
-    it('does not enter any more when it is closed', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('does not enter any more when it is closed', async (stage, [a]) => {
       const barrier = a.doubleBarrier('/start', 2)
       const entering = rejectsWith('COORD_CLOSED', barrier.enter())
       await stage.within(10, async () => assert.equal((await a.exists('/start/round'))?.numChildren, 1))
@@ -149,9 +147,7 @@ export function coordinationCases(open: OpenStage): void {
       assert.equal((await a.exists('/start'))?.numChildren ?? 0, 0)
     })
 
-    it('forgets who gives up', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('forgets who gives up', async (stage, [a]) => {
       const abort = new AbortController()
       const entering = a.doubleBarrier('/start', 2).enter({ signal: abort.signal })
       await stage.within(10, async () => assert.equal((await a.exists('/start/round'))?.numChildren, 1))

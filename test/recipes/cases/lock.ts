@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
 import { rejectsWith } from '../../sockets/fixture.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** The names in a lock's folder; none where the folder has gone. */
@@ -12,9 +13,10 @@ async function contenders(coord: Client, path: string): Promise<string[]> {
 }
 
 export function lockCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 3 }), 'clients')
+
   describe('lock', () => {
-    it('is held by one at a time, in the order in which they asked', async () => {
-      await using stage = await open({ size: 3 })
+    test('is held by one at a time, in the order in which they asked', async (stage) => {
       const order: string[] = []
       let inside = 0
       const tasks = stage.clients.flatMap((coord, member) =>
@@ -34,9 +36,7 @@ export function lockCases(open: OpenStage): void {
       await stage.within(0, async () => assert.deepEqual(await contenders(stage.clients[0], '/locks/l'), []))
     })
 
-    it('has a token that grows with each holder, and ifHeld that fails when it is lost', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('has a token that grows with each holder, and ifHeld that fails when it is lost', async (stage, [a, b]) => {
       const first = await stage.until(a.lock('/l'))
       await stage.until(a.multi([{ type: 'create', path: '/done' }], { ifHeld: first }))
       const releasing = first.release()
@@ -50,9 +50,7 @@ export function lockCases(open: OpenStage): void {
       await second.release()
     })
 
-    it('is had with a time limit of 0 if it is free, and leaves nothing behind otherwise', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('is had with a time limit of 0 if it is free, and leaves nothing behind otherwise', async (stage, [a, b]) => {
       const none = { timeoutMs: 0 }
       const ways: readonly ((client: Client) => Promise<Pick<Lock, 'held' | 'release'>>)[] = [
         (client) => client.lock('/l', none),
@@ -68,9 +66,7 @@ export function lockCases(open: OpenStage): void {
       await stage.within(1000, async () => assert.deepEqual(await contenders(a, '/l'), []))
     })
 
-    it('wakes one waiter of many when it is released', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('wakes one waiter of many when it is released', async (stage, [a, b]) => {
       const held = await stage.until(a.lock('/l'))
       const acquired: Lock[] = []
       // A woken waiter looks for its own place and the one before it.
@@ -110,9 +106,7 @@ export function lockCases(open: OpenStage): void {
       await stage.within(0, async () => assert.deepEqual(await contenders(a, '/l'), []))
     })
 
-    it('passes over those who gave up before it, and over nobody else', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('passes over those who gave up before it, and over nobody else', async (stage, [a, b]) => {
       const held = await stage.until(a.lock('/l'))
       const givingUp = new AbortController()
       const impatient: Promise<unknown>[] = []
@@ -137,9 +131,7 @@ export function lockCases(open: OpenStage): void {
       await stage.until((last as unknown as Lock).release())
     })
 
-    it('is shared among those who share it, and nobody is overtaken', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b, c] = stage.clients
+    test('is shared among those who share it, and nobody is overtaken', async (stage, [a, b, c]) => {
       const readers = [
         await stage.until(a.lock('/rw', { shared: true })),
         await stage.until(b.lock('/rw', { shared: true })),
@@ -166,9 +158,7 @@ export function lockCases(open: OpenStage): void {
       await stage.until((await stage.until(late)).release())
     })
 
-    it('gives up when its time is over or its signal aborts, and leaves nothing behind', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('gives up when its time is over or its signal aborts, and leaves nothing behind', async (stage, [a, b]) => {
       const held = await stage.until(a.lock('/l'))
       const late = b.lock('/l', { timeoutMs: 1000 })
       await stage.until(rejectsWith('COORD_TIMEOUT', late))
@@ -219,9 +209,7 @@ export function lockCases(open: OpenStage): void {
       assert.ok((await stage.until(next)).held)
     })
 
-    it('is not held any more when its coord closes, before anything is sent', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('is not held any more when its coord closes, before anything is sent', async (stage, [a, b]) => {
       const held = await stage.until(a.lock('/l'))
       const next = b.lock('/l')
       const closing = a.close()
@@ -230,9 +218,7 @@ export function lockCases(open: OpenStage): void {
       assert.ok((await stage.until(next)).held)
     })
 
-    it('takes several in one order, or none', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('takes several in one order, or none', async (stage, [a, b]) => {
       const both = ['/x', '/y']
       const tasks = [a, b, a, b].map(async (coord, index) => {
         const locks = await coord.lockAll(index % 2 === 0 ? both : [...both].reverse())
@@ -249,8 +235,7 @@ export function lockCases(open: OpenStage): void {
   })
 
   describe('semaphore', () => {
-    it('gives so many leases at a time, in order', async () => {
-      await using stage = await open({ size: 3 })
+    test('gives so many leases at a time, in order', async (stage) => {
       const leases: Lock[] = []
       const tasks = Array.from({ length: 7 }, async (_, index) => {
         const lease = await stage.clients[index % 3]?.semaphore('/s', 3).acquire()
@@ -266,9 +251,7 @@ export function lockCases(open: OpenStage): void {
       await stage.within(0, async () => assert.deepEqual(await contenders(stage.clients[0], '/s/line'), []))
     })
 
-    it('can be resized', async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b] = stage.clients
+    test('can be resized', async (stage, [a, b]) => {
       const first = await stage.until(a.semaphore('/s', 1).acquire())
       assert.equal(await stage.until(b.semaphore('/s', 1).tryAcquire()), undefined)
       const second = b.semaphore('/s', 1).acquire()

@@ -1,9 +1,12 @@
 /** Groups and services, on any stage. */
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function presenceCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 1 }), 'clients')
+
   describe('a group', () => {
     it('tells who is there, who joins and who leaves, with views that agree', async () => {
       await using stage = await open({ size: 3, seed: 1, valueEncoding: 'json' })
@@ -84,16 +87,13 @@ export function presenceCases(open: OpenStage): void {
       }
     })
 
-    it('refuses a name that is none, and its client closes all the same', async () => {
-      await using stage = await open({ size: 1 })
+    test('refuses a name that is none, and its client closes all the same', async (stage) => {
       const namespace = stage.clients[0].namespace('/app')
       await assert.rejects(namespace.group('/crew').join(undefined, { name: 'a~b' }), TypeError)
       await stage.until(namespace.close())
     })
 
-    it('lets go of everything when its client is closed', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('lets go of everything when its client is closed', async (_, [a]) => {
       const namespace = a.namespace('/app')
       await namespace.group('/crew').join()
       await namespace.services.register('api', { address: 'here', port: 1 })
@@ -132,9 +132,7 @@ export function presenceCases(open: OpenStage): void {
       await stage.within(10, () => assert.deepEqual(log, ['+1', '+2', '1 drains', '-1', '2 changed']))
     })
 
-    it('leave out an instance that was reported, for a while, and unless there is no other', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('leave out an instance that was reported, for a while, and unless there is no other', async (stage, [a]) => {
       await a.services.register('api', { address: 'a', port: 1 })
       await a.services.register('api', { address: 'b', port: 2 })
       const reportedMs = stage.isVirtual ? 5_000 : 500
@@ -166,9 +164,7 @@ export function presenceCases(open: OpenStage): void {
       await stage.within(15_000, () => assert.deepEqual(listed(), [1]))
     })
 
-    it('end a wait for an instance with the view, and refuse what is no instance', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('end a wait for an instance with the view, and refuse what is no instance', async (stage, [a]) => {
       const view = await a.services.watch('api', { filter: ({ port }) => port > 1_000 })
       const picking = view.pick()
       const abort = new AbortController()

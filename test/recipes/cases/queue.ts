@@ -1,9 +1,12 @@
 /** Queues, on any stage. */
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function queueCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 1, valueEncoding: 'json' }), 'clients')
+
   describe('a queue', () => {
     it('gives items out in the order in which they were put, each once', async () => {
       await using stage = await open({ size: 3, seed: 1, valueEncoding: 'json' })
@@ -44,9 +47,7 @@ export function queueCases(open: OpenStage): void {
       await second.done()
     })
 
-    it('gives an item back on release, and when its handle is disposed of', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
-      const [a] = stage.clients
+    test('gives an item back on release, and when its handle is disposed of', async (stage, [a]) => {
       const queue = a.queue('/jobs')
       await queue.put('work')
       await (await queue.take()).release()
@@ -116,9 +117,7 @@ export function queueCases(open: OpenStage): void {
       assert.equal(item.value, 'work')
     })
 
-    it('gives out what does not decode, so that it can be dropped', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
-      const [a] = stage.clients
+    test('gives out what does not decode, so that it can be dropped', async (_, [a]) => {
       await a.namespace('/', { valueEncoding: 'utf8' }).queue('/jobs').put('no json')
       const item = await a.queue('/jobs').take()
       assert.throws(() => item.value, { code: 'COORD_BAD_DATA' })
@@ -126,9 +125,7 @@ export function queueCases(open: OpenStage): void {
       assert.equal(await a.queue('/jobs').size(), 0)
     })
 
-    it('neither counts nor gives out nodes that are no items', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
-      const [a] = stage.clients
+    test('neither counts nor gives out nodes that are no items', async (stage, [a]) => {
       for (const folder of ['items', 'taken', 'line', 'delayed'])
         for (const name of ['a note', `${folder}-0000000000`])
           await a.create(`/jobs/${folder}/${name}`, folder, { parents: true })
@@ -144,8 +141,7 @@ export function queueCases(open: OpenStage): void {
       }
     })
 
-    it('works in a namespace, where an item can be named with ifHeld', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
+    test('works in a namespace, where an item can be named with ifHeld', async (stage) => {
       const orders = stage.clients[0].namespace<number>('/orders')
       await orders.queue('/jobs').put(7)
       const item = await orders.queue('/jobs').take()
@@ -154,8 +150,7 @@ export function queueCases(open: OpenStage): void {
       await rejectsWith('COORD_LOCK_LOST', orders.multi([{ type: 'delete', path: '/result' }], { ifHeld: item }))
     })
 
-    it('by priority: the least first, of equals the oldest', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
+    test('by priority: the least first, of equals the oldest', async (stage) => {
       const queue = stage.clients[0].priorityQueue('/jobs')
       for (const [value, priority] of [
         ['d', 10],

@@ -1,9 +1,12 @@
 /** Schedules and claims, on any stage. */
 import assert from 'node:assert/strict'
 import type { Firing } from '../../../lib/recipes/index.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function scheduleCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 1 }), 'clients')
+
   describe('schedule', () => {
     it('fires once in the whole ensemble, on time', async () => {
       await using stage = await open({ size: 3 })
@@ -42,9 +45,7 @@ export function scheduleCases(open: OpenStage): void {
       assert.ok(holes.length <= 1, `${holes.length} holes`)
     })
 
-    it('does not fire while the job of the last firing runs, and tells what was missed', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('does not fire while the job of the last firing runs, and tells what was missed', async (stage, [a]) => {
       let running = 0
       let calls = 0
       let finish: (() => void) | undefined
@@ -70,9 +71,7 @@ export function scheduleCases(open: OpenStage): void {
       assert.equal(history[0]?.outcome, 'done')
     })
 
-    it('says that a job failed, and goes on', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('says that a job failed, and goes on', async (stage, [a]) => {
       const failures: string[] = []
       const everyMs = stage.isVirtual ? 1000 : 100
       const schedule = a.schedule('bad', { everyMs }, () => Promise.reject(new Error('no')))
@@ -96,9 +95,7 @@ export function scheduleCases(open: OpenStage): void {
       await stage.within(1000, () => assert.equal(begun[0]?.held, false))
     })
 
-    it('takes cron expressions with a time zone', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('takes cron expressions with a time zone', async (stage, [a]) => {
       const fired: string[] = []
       // Hours pass only where time is virtual. India's are half an hour away from those of UTC.
       const timeZone = 'Asia/Kolkata'
@@ -111,9 +108,7 @@ export function scheduleCases(open: OpenStage): void {
       for (const each of fired) assert.match(each, at)
     })
 
-    it('refuses what is no schedule', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('refuses what is no schedule', async (_, [a]) => {
       const job = (): void => undefined
       assert.throws(() => a.schedule('x', 'every tuesday', job), TypeError)
       assert.throws(() => a.schedule('x', '0 3 * * *', job, { timeZone: 'Middle/Earth' }), TypeError)
@@ -133,9 +128,7 @@ export function scheduleCases(open: OpenStage): void {
       assert.equal(await stage.until(stage.clients[0].claim('job:2/with slash')), true)
     })
 
-    it('is forgotten after its time', async () => {
-      await using stage = await open({ size: 1 })
-      const [a] = stage.clients
+    test('is forgotten after its time', async (stage, [a]) => {
       assert.equal(await stage.until(a.claim('k', { keptMs: 1000 })), true)
       await stage.within(130_000, async () => assert.equal(await stage.until(a.claim('k', { keptMs: 1000 })), true))
     })

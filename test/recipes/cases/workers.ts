@@ -1,6 +1,7 @@
 /** Master and workers, on any stage. */
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** Blocks waiters until it is opened. */
@@ -27,6 +28,8 @@ const aborted = (signal: AbortSignal): Promise<void> =>
   })
 
 export function workersCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 1, valueEncoding: 'json' }), 'clients')
+
   describe('workers', () => {
     it('do every task once, as many at a time as they have capacity for', async () => {
       await using stage = await open({ size: 3, seed: 1, valueEncoding: 'json' })
@@ -149,8 +152,7 @@ export function workersCases(open: OpenStage): void {
       await stage.within(1_000, () => assert.deepEqual([second.tasks.length, second.isMaster], [4, true]))
     })
 
-    it('try a task that fails again, later and later, and not for ever', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
+    test('try a task that fails again, later and later, and not for ever', async (stage) => {
       const jobs = stage.clients[0].workers('/jobs', { attempts: 4 })
       const times: number[] = []
       const worker = await jobs.work(async (value, run) => {
@@ -173,8 +175,7 @@ export function workersCases(open: OpenStage): void {
       assert.deepEqual((await jobs.status()).tasks, [])
     })
 
-    it('give up a task whose worker is named by a number', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
+    test('give up a task whose worker is named by a number', async (stage) => {
       const jobs = stage.clients[0].workers('/jobs', { attempts: 2 })
       const fail = (): Promise<never> => Promise.reject(new Error('always'))
       const worker = await jobs.work(fail, { name: 5 as unknown as string })
@@ -182,8 +183,7 @@ export function workersCases(open: OpenStage): void {
       assert.equal(await stage.until((await jobs.submit('bad')).finished()), 'failed')
     })
 
-    it('let go of a task that is cancelled, and of those that are not in a partition any more', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
+    test('let go of a task that is cancelled, and of those that are not in a partition any more', async (stage) => {
       const jobs = stage.clients[0].workers('/jobs')
       const ended: unknown[] = []
       const worker = await jobs.work(
@@ -206,9 +206,7 @@ export function workersCases(open: OpenStage): void {
       })
     })
 
-    it('are shown without nodes of the application among them', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
-      const [a] = stage.clients
+    test('are shown without nodes of the application among them', async (stage, [a]) => {
       await a.create('/tasks/workers/a note', 'we are the workers', { parents: true })
       await stage.until(a.workers('/tasks').work(() => {}))
       const { workers } = await stage.until(a.workers('/tasks').status())
@@ -233,9 +231,7 @@ export function workersCases(open: OpenStage): void {
       await stage.within(2_000, () => assert.deepEqual([first.tasks.length, second.tasks.length], [0, 2]))
     })
 
-    it('refuse options that are none', async () => {
-      await using stage = await open({ size: 1, valueEncoding: 'json' })
-      const [a] = stage.clients
+    test('refuse options that are none', async (_, [a]) => {
       assert.throws(() => a.workers('/jobs', { policy: 'fair' as never }), TypeError)
       assert.throws(() => a.workers('/jobs', { attempts: 0 }), RangeError)
       await assert.rejects(

@@ -4,6 +4,7 @@ import type { Coord } from '../../../lib/index.ts'
 import type { Firing, Schedule, ScheduleOptions } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../places/place.ts'
 import { warningsDuring } from '../../uncaught.ts'
+import { testWith } from '../../with-fixture.ts'
 
 const minute = 60_000
 const hour = 60 * minute
@@ -27,13 +28,14 @@ class Firings {
   }
 }
 
+const test = testWith(() => createTestEnsemble({ size: 1 }), 'coords')
+
 describe('a schedule whose clock is wrong', () => {
   for (const [what, ms] of [
     ['ahead', 3 * hour],
     ['behind', -3 * hour],
   ] as const) {
-    it(`goes on at the next due time after a clock was hours ${what}, and fires nothing twice`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1 })
+    test(`goes on at the next due time after a clock was hours ${what}, and fires nothing twice`, async (ensemble) => {
       const firings = new Firings()
       const schedules = ensemble.coords.map((coord) => coord.schedule('report', { everyMs: 10 * minute }, firings.job))
       for (const schedule of schedules) schedule.on('missed', () => {})
@@ -57,9 +59,7 @@ describe('a schedule whose clock is wrong', () => {
     })
   }
 
-  it('goes on when the clock was ahead at its very beginning', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('goes on when the clock was ahead at its very beginning', async (ensemble, [a]) => {
     const firings = new Firings()
     ensemble.jumpWallClock(a, day)
     a.schedule('report', { everyMs: minute }, firings.job)
@@ -86,9 +86,9 @@ describe('a schedule whose clock is wrong', () => {
     assert.equal(firings.times.length, 10)
   })
 
-  it('resumes at once when a clock that began in 1970 is set, and tells of the latest missed times', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('resumes at once when a clock that began in 1970 is set, and tells of the latest missed times', async (ensemble, [
+    a,
+  ]) => {
     ensemble.jumpWallClock(a, 1000 - Date.UTC(2026, 0, 1))
     const firings = new Firings()
     const missed: number[] = []
@@ -148,9 +148,7 @@ describe('a schedule whose processes are away', () => {
     assert.ok(left !== undefined && others.length === 0)
   })
 
-  it('does not run a job at once whose time was changed to an earlier hour of this day', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('does not run a job at once whose time was changed to an earlier hour of this day', async (ensemble, [a]) => {
     const firings = new Firings()
     const first = a.schedule('nightly', '0 1 * * *', firings.job, utc)
     ensemble.jumpWallClock(a, 50 * minute)
@@ -165,9 +163,7 @@ describe('a schedule whose processes are away', () => {
     assert.equal(firings.times.length, 2)
   })
 
-  it('goes on with what release 0.1.0 wrote while its clock was ahead', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('goes on with what release 0.1.0 wrote while its clock was ahead', async (ensemble, [a]) => {
     const at = (ms: number) => new Date(Date.UTC(2026, 0, 1) + ms).toISOString()
     const firings = [at(-minute), at(0), at(2 * hour)].map((scheduledAt) => ({
       scheduledAt,
@@ -188,9 +184,7 @@ describe('a schedule whose processes are away', () => {
     assert.equal((await ensemble.until(schedule.history())).length, 20)
   })
 
-  it('knows what has begun although its record is deleted', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('knows what has begun although its record is deleted', async (ensemble, [a]) => {
     const firings = new Firings()
     a.schedule('report', { everyMs: minute }, firings.job).on('missed', () => {})
     await ensemble.advance(10 * minute)
@@ -209,9 +203,7 @@ describe('a run that does not end', () => {
     ['each minute', { everyMs: minute }, 10 * minute],
     ['every hour', '0 * * * *', 2.6 * hour],
   ] as const) {
-    it(`is reported without a listener: ${name}`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1 })
-      const [a] = ensemble.coords
+    test(`is reported without a listener: ${name}`, async (ensemble, [a]) => {
       const warnings = await warningsDuring(async () => {
         a.schedule('report', times, hang, typeof times === 'string' ? utc : {})
         await ensemble.advance(after)
@@ -220,9 +212,7 @@ describe('a run that does not end', () => {
     })
   }
 
-  it('tells each missed firing once, while the run lasts', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('tells each missed firing once, while the run lasts', async (ensemble, [a]) => {
     const missed: number[] = []
     const schedule = a.schedule('report', { everyMs: minute }, () => ensemble.sleep(5 * minute - 1000))
     schedule.on('missed', (times) => missed.push(...times.map((time) => time.getTime())))
@@ -233,9 +223,9 @@ describe('a run that does not end', () => {
     assert.equal(missed.length % 4, 0)
   })
 
-  it('ends at its time limit: its signal aborts, it is no longer held, and the next firing begins', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('ends at its time limit: its signal aborts, it is no longer held, and the next firing begins', async (ensemble, [
+    a,
+  ]) => {
     const firings: Firing[] = []
     const failures: string[] = []
     const job = (firing: Firing): Promise<void> => {
@@ -295,9 +285,7 @@ describe('the options of a schedule', () => {
     await ensemble.until(first.close())
   })
 
-  it('that are misspelled or misplaced are refused with the remedy', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('that are misspelled or misplaced are refused with the remedy', async (_, [a]) => {
     const job = (): void => {}
     // biome-ignore lint/suspicious/noExplicitAny: what JavaScript lets users write
     const schedule = (...given: unknown[]) => (a.schedule as any).call(a, ...given)
