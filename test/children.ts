@@ -31,6 +31,14 @@ export function outputOf({ stdout, stderr }: ChildProcess): () => string {
   return () => text
 }
 
+/** The first output of a program that may import the sources. */
+export async function printedBy(program: string): Promise<string> {
+  const child = spawn(process.execPath, ['--import', 'tsx', '--eval', program], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  return `${(await once(child.stdout, 'data'))[0]}`
+}
+
 /** Processes that are killed after the test, whatever its outcome. */
 export class Children implements AsyncDisposable {
   readonly #children: ChildProcess[] = []

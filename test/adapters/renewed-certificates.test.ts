@@ -7,6 +7,7 @@ import {
   webSocketTransport,
 } from '../../adapters/transport-websocket/index.ts'
 import type { Listener } from '../../lib/ports/index.ts'
+import { warningsOf } from '../coords.ts'
 import { freePorts } from '../free-ports.ts'
 import { until, World } from '../sockets/fixture.ts'
 import { memberTls, renewedTls, strangerTls } from './certificates.ts'
@@ -113,8 +114,7 @@ describe('certificates from a function', function () {
     const [port] = (await freePorts(1)) as [number]
     const address = `wss://127.0.0.1:${port}`
     const coord = await world.join({ listen: { port }, peers: [address], tls: memberTls })
-    const warnings: string[] = []
-    coord.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(coord)
     const stranger = webSocketTransport({ tls: { ...strangerTls, ca: memberTls.ca } })
     for (let count = 0; count < 3; count += 1) await assert.rejects(stranger.dial(address, limits, never))
     await stranger.close()

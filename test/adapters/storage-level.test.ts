@@ -12,6 +12,7 @@ import type { CoordError } from '../../lib/base/errors.ts'
 import type { LogRecord, Storage, StorageChange, StoredState } from '../../lib/ports/index.ts'
 import { type StorageFixture, storageSuite } from '../../lib/suites/index.ts'
 import { copyInUse } from '../copy-in-use.ts'
+import { reasonOf } from '../outcomes.ts'
 import { TempFolder } from '../temp-folder.ts'
 import { type Fault, FaultyLevel } from './faulty-level.ts'
 
@@ -170,7 +171,7 @@ describe('storage-level', () => {
       const first = levelStorage(new ClassicLevel(directory.path))
       await first.open()
       const second = levelStorage(new ClassicLevel(directory.path))
-      const error = await rejection(second.open())
+      const error = await reasonOf(second.open())
       assert.equal(Reflect.get(error, 'code'), 'COORD_STORE_LOCKED')
       assert.equal(error.message, `another process uses the store ${directory.path}`)
       await second.close()
@@ -582,13 +583,6 @@ async function cutTail(directory: string, bytesLost: number): Promise<void> {
 const bytes = (...each: number[]): Uint8Array => Uint8Array.from(each)
 
 const record = (zxid: number): LogRecord => ({ first: BigInt(zxid), last: BigInt(zxid), bytes: bytes(zxid % 256) })
-
-async function rejection(promise: Promise<unknown>): Promise<Error> {
-  return promise.then(
-    () => assert.fail('it should have been rejected'),
-    (error: Error) => error,
-  )
-}
 
 const lesser = (a: string, b: string): string => (a < b ? a : b)
 const greater = (a: string, b: string): string => (a > b ? a : b)

@@ -22,6 +22,7 @@ import type { Connection, Listener, Transport, TransportLimits } from '../../lib
 import { type TransportFixture, transportSuite } from '../../lib/suites/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { listenOn, portOf } from '../loopback.ts'
+import { reasonOf } from '../outcomes.ts'
 import { testWith } from '../with-fixture.ts'
 import { memberTls, strangerTls } from './certificates.ts'
 import { byCommonName, byDnsName, byHostName, byWildcard } from './named-certificates.ts'
@@ -774,10 +775,7 @@ async function withTcpServer(
 /** The message with which a dial fails. */
 async function whyNot(address: string, dialTimeoutMs = limits.dialTimeoutMs): Promise<string> {
   const transport = webSocketTransport()
-  const error = await transport.dial(address, { ...limits, dialTimeoutMs }, never).then(
-    () => assert.fail('it should not connect'),
-    (reason: Error) => reason,
-  )
+  const error = await reasonOf(transport.dial(address, { ...limits, dialTimeoutMs }, never))
   await transport.close()
   return error.message
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord, Session } from '../../lib/index.ts'
 import * as recipes from '../../lib/recipes/index.ts'
+import { reasonOf } from '../outcomes.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { warningsDuring } from '../uncaught.ts'
 import { testWith } from '../with-fixture.ts'
@@ -84,12 +85,7 @@ describe('misuse', () => {
       assert.doesNotThrow(() => {
         promise = misuse(a)
       }, name)
-      const error = await ensemble.until(
-        (promise as Promise<unknown>).then(
-          () => undefined,
-          (reason: unknown) => reason,
-        ),
-      )
+      const error = await ensemble.until(reasonOf(promise as Promise<unknown>))
       assert.ok(error instanceof TypeError || error instanceof RangeError, `${name}: ${String(error)}`)
     }
     await ensemble.advance(10)

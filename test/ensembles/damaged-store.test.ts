@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
-
-const followerOf = (coords: readonly Coord<string>[]): Coord<string> =>
-  coords.find((coord) => coord.member.role === 'follower') as Coord<string>
+import { followerOf } from '../coords.ts'
 
 describe('a damaged store', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {

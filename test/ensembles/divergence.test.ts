@@ -8,26 +8,15 @@ import type { Member } from '../../lib/runtime/member.ts'
 import { writeSnapshotFile } from '../../lib/runtime/store/snapshot-file.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
 import { TestEnsemble } from '../../lib/testing/test-ensemble.ts'
+import { leaderFirst } from '../coords.ts'
 import { digestOfState } from '../core/tree/state.ts'
 import { folderFor } from '../temp-folder.ts'
+import { diverge } from './diverge.ts'
 
 type Ensemble = TestEnsemble<number, string>
 
 const inRole = (role: string, { coords }: Ensemble): Coord<string> =>
   coords.find((coord) => coord.member.role === role) as Coord<string>
-
-/** Makes the member evaluate the next write as the creation of `/wrong`, as if a bit had flipped unnoticed. */
-function diverge(ensemble: Ensemble, coord: Coord<string>): void {
-  const state = ensemble.members().find(({ self }) => self.id === coord.member.id)?.peer?.state
-  assert.ok(state !== undefined)
-  const apply = state.apply.bind(state)
-  state.apply = (stamp, request) => {
-    if (request.type !== 'write' || request.operation.type === 'closeSession') return apply(stamp, request)
-    state.apply = apply
-    const operation = { type: 'create', path: '/wrong', data: undefined, mode: 'persistent' } as const
-    return apply(stamp, { ...request, operation })
-  }
-}
 
 const create = (seed: number, size = 3, durable = false): Promise<Ensemble> =>
   createTestEnsemble({ size, seed, durable, valueEncoding: 'utf8' }) as Promise<Ensemble>
@@ -76,11 +65,8 @@ describe('a member whose state is not that of the others', () => {
 
   it('SY19: says so while it lasts, and is settled by a voter that comes back', async () => {
     await using ensemble = await create(72)
-    const wrong = inRole('follower', ensemble)
-    const others = ensemble.coords.filter((coord) => coord !== wrong)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     // The third voter is gone: one vote each.
-    const gone = others.find((coord) => coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
     ensemble.partition([gone], [wrong, leader])
     await ensemble.advance(3000)
     diverge(ensemble, wrong)
@@ -139,9 +125,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('applies its log again if the doubt lasts, without another voter', async () => {
     await using ensemble = await create(75, 3, true)
-    const wrong = inRole('follower', ensemble)
-    const gone = ensemble.coords.find((coord) => coord !== wrong && coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     await ensemble.until(wrong.create('/before', 'x'))
     const { id } = wrong.session
     const cache = await ensemble.until(wrong.treeCache('/'))
@@ -162,9 +146,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('tells its sessions each change once, and streams what was wrong, where others went on without it', async () => {
     await using ensemble = await create(75, 3, true)
-    const wrong = inRole('follower', ensemble)
-    const gone = ensemble.coords.find((coord) => coord !== wrong && coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     const [heard, known]: [string[], Set<string>] = [[], new Set()]
     const listen = ({ type, path }: { readonly type: string; readonly path: string }): number =>
       heard.push(`${type} ${path}`)
@@ -201,9 +183,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('lets a member that lost its disk come back, although the two others had been in doubt', async () => {
     await using ensemble = await create(76, 3, true)
-    const wrong = inRole('follower', ensemble)
-    const gone = ensemble.coords.find((coord) => coord !== wrong && coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
     diverge(ensemble, wrong)
     await ensemble.until(leader.create('/a', 'acknowledged'))
@@ -224,9 +204,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('lets a voter decide that lacks entries from before the checkpoint', async () => {
     await using ensemble = await createWith(75, { checkpointEntries: 5, checkpointShare: 0 })
-    const wrong = inRole('follower', ensemble)
-    const gone = ensemble.coords.find((coord) => coord !== wrong && coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
     for (let count = 0; count < 20; count += 1) await ensemble.until(leader.create(`/n${count}`, ''))
     await ensemble.advance(1000)
@@ -243,9 +221,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('stays in doubt after a restart, and sends no snapshot', async () => {
     await using ensemble = await createWith(75, { checkpointEntries: 5, checkpointShare: 0 })
-    const wrong = inRole('follower', ensemble)
-    const gone = ensemble.coords.find((coord) => coord !== wrong && coord.member.role === 'follower') as Coord<string>
-    const leader = inRole('leader', ensemble)
+    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
     await ensemble.until(leader.create('/a', ''))
     // The fault is in its checkpoint before an entry shows it.
@@ -270,8 +246,7 @@ describe('a member whose state is not that of the others', () => {
   it('sends its state where those that differed are gone, and so is who could have decided', async () => {
     await using ensemble = await createWith(75, { tail: { entries: 3, bytes: 1 << 20 } })
     const wrong = await ensemble.join({ role: 'observer' })
-    const leader = inRole('leader', ensemble)
-    const [silent, gone] = ensemble.coords.filter((coord) => coord !== leader) as [Coord<string>, Coord<string>]
+    const [leader, silent, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
     for (let count = 0; count < 30; count += 1) await ensemble.until(leader.create(`/n${count}`, ''))
     diverge(ensemble, wrong)

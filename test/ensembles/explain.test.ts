@@ -4,6 +4,7 @@ import { type Channel, channel } from 'node:diagnostics_channel'
 import type { Coord, Diagnostics } from '../../lib/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
+import { leaderFirst, warningsOf } from '../coords.ts'
 import { freePorts } from '../free-ports.ts'
 import { addressAt, until } from '../sockets/fixture.ts'
 
@@ -77,8 +78,7 @@ describe('explain()', () => {
 
   it('says who lags', async () => {
     await using ensemble = await createTestEnsemble({ seed: 5, durable: true })
-    const leader = ensemble.coords.find(({ member }) => member.role === 'leader') as (typeof ensemble.coords)[0]
-    const slow = ensemble.coords.find((coord) => coord !== leader) as typeof leader
+    const [leader, slow] = leaderFirst(ensemble.coords)
     ensemble.slowDisk(slow, 1500)
     await leader.create('/a')
     await Promise.all(Array.from({ length: 9 }, () => leader.setData('/a', new Uint8Array(1))))
@@ -110,8 +110,7 @@ describe('a session that was lost', () => {
     await using ensemble = await createTestEnsemble({ seed: 6, sessionTimeoutMs: 3000 })
     const stalled = ensemble.coords.find(({ member }) => member.role === 'follower') as (typeof ensemble.coords)[0]
     const { id } = stalled.session
-    const warnings: string[] = []
-    stalled.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(stalled)
     await ensemble.advance(1)
     // Earlier warnings do not matter here.
     warnings.length = 0
@@ -189,8 +188,7 @@ describe('diagnostics', () => {
     using members = new Tap('embedded-coord:member')
     using storage = new Tap('embedded-coord:storage')
     await using ensemble = await createTestEnsemble({ seed: 10, durable: true, sessionTimeoutMs: 3000 })
-    const leader = ensemble.coords.find(({ member }) => member.role === 'leader') as (typeof ensemble.coords)[0]
-    const [one, two] = ensemble.coords.filter((coord) => coord !== leader) as [typeof leader, typeof leader]
+    const [leader, one, two] = leaderFirst(ensemble.coords)
     const { name: leaderName } = leader.member
     assert.deepEqual(roles.messages.map(({ role, previous }) => `${previous} ${role}`).sort(), [
       'looking follower',

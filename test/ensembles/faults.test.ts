@@ -2,18 +2,12 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
-
-const followerOf = (coords: readonly Coord<string>[]): Coord<string> =>
-  coords.find((coord) => coord.member.role === 'follower') as Coord<string>
-const leaderOf = (coords: readonly Coord<string>[]): Coord<string> =>
-  coords.find((coord) => coord.member.role === 'leader') as Coord<string>
+import { followerOf, leaderOf, warningsOf } from '../coords.ts'
 
 function observe(coord: Coord<string>): { readonly warnings: string[]; readonly states: string[] } {
-  const warnings: string[] = []
   const states: string[] = []
-  coord.member.on('warning', (message) => warnings.push(message))
   coord.on('state', (next) => states.push(next))
-  return { warnings, states }
+  return { warnings: warningsOf(coord), states }
 }
 
 describe('faults of a test ensemble', () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord, EnsembleMember } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
+import { leaderFirst, leaderOf, warningsOf } from '../coords.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 
 type HasMember = { readonly member: EnsembleMember }
@@ -12,12 +13,6 @@ function votersOf({ member }: HasMember): string[] {
     .filter(({ voter }) => voter)
     .map(({ name }) => name)
     .sort()
-}
-
-function leaderOf<C extends HasMember>(coords: readonly C[]): C {
-  const leader = coords.find(({ member }) => member.role === 'leader')
-  assert.ok(leader !== undefined, 'there is a leader')
-  return leader
 }
 
 async function eventually(
@@ -74,8 +69,7 @@ describe('seats', () => {
 
   it('do not shrink by themselves, whoever fails', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, seed: 3 })
-    const leader = leaderOf(ensemble.coords)
-    const others = ensemble.coords.filter((coord) => coord !== leader)
+    const [leader, ...others] = leaderFirst(ensemble.coords)
     for (const failed of others.slice(0, 2)) {
       ensemble.crash(failed)
       await ensemble.advance(60_000)
@@ -86,8 +80,7 @@ describe('seats', () => {
 
   it('tell who is not reachable', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 4 })
-    const leader = leaderOf(ensemble.coords)
-    const failed = ensemble.coords.find((coord) => coord !== leader) as Coord
+    const [leader, failed] = leaderFirst(ensemble.coords)
     const { name } = failed.member
     ensemble.crash(failed)
     await ensemble.advance(3_000)
@@ -120,10 +113,8 @@ describe('reconfigure()', () => {
 
   it('removes a member for good: it closes, and says why', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, durable: true })
-    const leader = leaderOf(ensemble.coords)
-    const gone = ensemble.coords.find((coord) => coord !== leader) as Coord
-    const warnings: string[] = []
-    gone.member.on('warning', (text) => warnings.push(text))
+    const [leader, gone] = leaderFirst(ensemble.coords)
+    const warnings = warningsOf(gone)
     await ensemble.until(leader.reconfigure({ remove: [gone.member.name] }))
     await eventually(ensemble, () => gone.state === 'closed', 'it closes')
     assert.match(warnings.join(), /removed/)
@@ -164,8 +155,7 @@ describe('reconfigure()', () => {
 describe('transferLeadership()', () => {
   it('passes leadership on without an election, and without losing a write', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 10, networkDelayMs: { min: 1, max: 5 } })
-    const leader = leaderOf(ensemble.coords)
-    const next = ensemble.coords.find((coord) => coord !== leader) as Coord
+    const [leader, next] = leaderFirst(ensemble.coords)
     const before = ensemble.now
     const writes = Array.from({ length: 20 }, (_, index) => next.create(`/n${index}`))
     await ensemble.until(next.transferLeadership(next.member.name))
@@ -208,8 +198,7 @@ describe('close() and leave()', () => {
 
   it('of memory-only voters without observers: the last one that stays is a quorum', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 13 })
-    const leader = leaderOf(ensemble.coords)
-    const others = ensemble.coords.filter((coord) => coord !== leader) as [Coord, Coord]
+    const [leader, ...others] = leaderFirst(ensemble.coords)
     await leader.create('/x')
     for (const other of others) {
       await ensemble.until(other.close())
@@ -223,8 +212,7 @@ describe('close() and leave()', () => {
 
   it('of a durable voter: its seat is kept', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 14, durable: true })
-    const leader = leaderOf(ensemble.coords)
-    const other = ensemble.coords.find((coord) => coord !== leader) as Coord
+    const [leader, other] = leaderFirst(ensemble.coords)
     await ensemble.until(other.close())
     await ensemble.advance(120_000)
     assert.equal(votersOf(leader).length, 3)
@@ -235,8 +223,7 @@ describe('close() and leave()', () => {
 
   it('of the leader: hands over first', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 15, durable: true })
-    const leader = leaderOf(ensemble.coords)
-    const others = ensemble.coords.filter((coord) => coord !== leader)
+    const [leader, ...others] = leaderFirst(ensemble.coords)
     const before = ensemble.now
     await ensemble.until(leader.close())
     await eventually(ensemble, () => others.some(({ member }) => member.role === 'leader'), 'another one leads')
@@ -262,8 +249,7 @@ describe('close() and leave()', () => {
   it('leave() resolves only when the remaining members need no other one, also with a slow disk', async () => {
     for (const syncMs of [0, 20, 100, 300]) {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 3, durable: true })
-      const leader = leaderOf(ensemble.coords)
-      const [leaver, other] = ensemble.coords.filter((coord) => coord !== leader) as [Coord, Coord]
+      const [leader, leaver, other] = leaderFirst(ensemble.coords)
       await ensemble.until(leader.create('/a'))
       ensemble.slowDisk(leader, syncMs)
       let hasLeft = false
@@ -333,8 +319,7 @@ describe('members without memory', () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 22, joinTimeoutMs: 20_000 })
     const [a, b, c] = ensemble.coords
     await a.create('/x')
-    const warnings: string[] = []
-    a.member.on('warning', (text) => warnings.push(text))
+    const warnings = warningsOf(a)
     ensemble.crash(b)
     ensemble.crash(c)
     const back = [ensemble.restart(b)]
@@ -390,8 +375,7 @@ describe('members without memory', () => {
     await using ensemble = await createTestEnsemble<number>({ size: 3, voters: 3, seed: 25, durable })
     const d = await ensemble.join()
     await ensemble.until(d.create('/x'))
-    const warnings: string[] = []
-    d.member.on('warning', (text) => warnings.push(text))
+    const warnings = warningsOf(d)
     for (const coord of ensemble.coords) ensemble.crash(coord)
     await ensemble.advance(100)
     await Promise.all(ensemble.coords.map((coord) => ensemble.restart(coord)))

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { joinEnsemble } from '../../lib/index.ts'
 import { memoryStorage } from '../../lib/testing/index.ts'
+import { warningsOf } from '../coords.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 
 describe('memoryStorage', () => {
@@ -21,8 +22,7 @@ describe('memoryStorage', () => {
   it('is used by one member at a time', async () => {
     const storage = memoryStorage()
     await using coord = await joinEnsemble({ storage })
-    const warnings: string[] = []
-    coord.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(coord)
     await rejectsWith('COORD_STORE_LOCKED', joinEnsemble({ storage }), /close it first/)
     await coord.create('/still-here')
     assert.equal(coord.explain().noLeader, undefined)

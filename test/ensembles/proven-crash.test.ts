@@ -1,12 +1,7 @@
 /** Processes of one host that see each other die: which sessions end early, when, and which do not. */
 import assert from 'node:assert/strict'
-import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
-
-const leaderOf = (coords: readonly Coord<string>[]): Coord<string> =>
-  coords.find((coord) => coord.member.role === 'leader') as Coord<string>
-const followersOf = (coords: readonly Coord<string>[]): readonly Coord<string>[] =>
-  coords.filter((coord) => coord.member.role !== 'leader')
+import { leaderFirst } from '../coords.ts'
 
 const common = { size: 3, valueEncoding: 'utf8', sharesHost: true } as const
 
@@ -19,8 +14,7 @@ describe('a crash that another member on the host sees', () => {
     it(`frees a lock after the delay of ${crashDelayMs ?? 'the default'}, whoever leads`, async () => {
       for (const isLeader of [false, true]) {
         await using ensemble = await createTestEnsemble({ ...common, seed: 11, crashDelayMs })
-        const leader = leaderOf(ensemble.coords)
-        const [one, other] = followersOf(ensemble.coords) as [Coord<string>, Coord<string>]
+        const [leader, one, other] = leaderFirst(ensemble.coords)
         const holder = isLeader ? leader : one
         await ensemble.until(holder.lock('/ledger'))
         const next = other.lock('/ledger')
@@ -37,7 +31,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('is not seen from another host: the timeout ends the session', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 12, sharesHost: false })
-    const [holder, other] = followersOf(ensemble.coords) as [Coord<string>, Coord<string>]
+    const [, holder, other] = leaderFirst(ensemble.coords)
     await ensemble.until(holder.lock('/ledger'))
     const killedAt = ensemble.now
     ensemble.crash(holder)
@@ -47,7 +41,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('is no crash where the process only stands still', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 13 })
-    const [holder] = followersOf(ensemble.coords) as [Coord<string>]
+    const [, holder] = leaderFirst(ensemble.coords)
     const lock = await ensemble.until(holder.lock('/ledger'))
     ensemble.pause(holder, 4000)
     await ensemble.advance(5000)
@@ -56,7 +50,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('leaves a session alone that another process has taken over since', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 14 })
-    const [holder, other] = followersOf(ensemble.coords) as [Coord<string>, Coord<string>]
+    const [, holder, other] = leaderFirst(ensemble.coords)
     await ensemble.until(holder.create('/mine', '', { mode: 'ephemeral' }))
     const { id, password } = holder.session
     ensemble.crash(holder)
@@ -69,7 +63,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('leaves sessions to their timeouts whose tickets may outlive the process', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 15 })
-    const [owner, other] = followersOf(ensemble.coords) as [Coord<string>, Coord<string>]
+    const [, owner, other] = leaderFirst(ensemble.coords)
     const session = await ensemble.until(owner.openSession({ timeoutMs: 8000 }))
     await ensemble.until(session.create('/mine', '', { mode: 'ephemeral' }))
     ensemble.crash(owner)
@@ -81,8 +75,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('is reported until there is a leader that hears of it', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 16, sessionTimeoutMs: 60_000 })
-    const leader = leaderOf(ensemble.coords)
-    const [holder, other] = followersOf(ensemble.coords) as [Coord<string>, Coord<string>]
+    const [leader, holder, other] = leaderFirst(ensemble.coords)
     await ensemble.until(holder.lock('/ledger'))
     ensemble.partition([leader], [other])
     ensemble.crash(holder)
@@ -95,7 +88,7 @@ describe('a crash that another member on the host sees', () => {
 
   it('gives a process that is started again its own names back at once', async () => {
     await using ensemble = await createTestEnsemble({ ...common, seed: 17, sessionTimeoutMs: 60_000 })
-    const [holder] = followersOf(ensemble.coords) as [Coord<string>]
+    const [, holder] = leaderFirst(ensemble.coords)
     await ensemble.until(holder.create('/here', '', { mode: 'ephemeral' }))
     const again = await ensemble.restart(holder)
     assert.equal(await ensemble.until(again.create('/here', '', { mode: 'ephemeral' })), '/here')

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import { readRestoration } from '../../lib/runtime/store/snapshot-file.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
+import { warningsOf } from '../coords.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { folderFor } from '../temp-folder.ts'
 
@@ -62,8 +63,7 @@ describe('an ensemble of which a majority forgot', () => {
     await until(world, onD.sync())
     for (const machine of [b, c]) world.crash(machine)
     world.network.heal()
-    const warnings: string[] = []
-    onD.member.on('warning', (text) => warnings.push(text))
+    const warnings = warningsOf(onD)
     const back = [b, c].map((machine) => world.start(machine, founders))
     for (const one of back) one.catch(() => {})
     for (const one of back) await rejectsWith('COORD_MAJORITY_LOST', until(world, one), /without their data/)

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import type { Coord, Session } from 'embedded-coord'
 import { type Held, lock } from 'embedded-coord/recipes'
 import { createTestEnsemble, type TestEnsemble } from 'embedded-coord/testing'
+import { leaderFirst } from '../coords.ts'
 
 const stepMs = 50
 
@@ -40,8 +41,7 @@ describe('a session that another process takes over', () => {
   /** A process holds a lock by a session of its own. */
   async function holding(size: 3 | 5, options: { readonly durable?: boolean; readonly timeoutMs?: number } = {}) {
     const ensemble = await createTestEnsemble({ size, seed: 5, durable: options.durable ?? false })
-    const leader = ensemble.coords.find(({ member }) => member.role === 'leader') as Coord
-    const [a, b, ...others] = ensemble.coords.filter((coord) => coord !== leader) as [Coord, Coord, ...Coord[]]
+    const [leader, a, b, ...others] = leaderFirst(ensemble.coords)
     const session = await ensemble.until(a.openSession({ timeoutMs: options.timeoutMs ?? 10_000 }))
     const first = await ensemble.until(lock(session, '/ledger'))
     return { ensemble, leader, a, b, others, session, first, attach: ticketOf(session) }
@@ -145,8 +145,7 @@ describe('a session that another process takes over', () => {
 describe('a session opened over a slow network', () => {
   it('counts from where it was asked for', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
-    const leader = ensemble.coords.find(({ member }) => member.role === 'leader') as Coord
-    const [c, b] = ensemble.coords.filter((coord) => coord !== leader) as [Coord, Coord]
+    const [leader, c, b] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/ledger'))
     for (const one of [leader, b]) ensemble.delay(one, c, { min: 700, max: 700 })
     const session = await ensemble.until(c.openSession({ timeoutMs: 4_500 }))

@@ -4,6 +4,7 @@ import type { Coord } from '../../lib/index.ts'
 import type { JobRun, JobWorkOptions, SubmitJobOptions, Worker } from '../../lib/recipes/index.ts'
 import { Jobs } from '../../lib/recipes/jobs/jobs.ts'
 import type { TestEnsemble } from '../../lib/testing/index.ts'
+import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
@@ -126,8 +127,7 @@ describe('the order of jobs', () => {
 
   it('does not depend on who is the master, or on wrong clocks', async () => {
     await using ensemble = await open(3)
-    const a = ensemble.coords.find(({ member }) => member.role === 'leader') as Coord<unknown>
-    const [b, c] = ensemble.coords.filter((coord) => coord !== a) as [Coord<unknown>, Coord<unknown>]
+    const [a, b, c] = leaderFirst(ensemble.coords)
     await submit(ensemble, a, 'soon', { delayMs: 60_000 })
     const submitted = ensemble.now
     const first = await recorder(ensemble, b, 10)
@@ -223,8 +223,7 @@ describe('limits of jobs', () => {
 describe('a pause of jobs', () => {
   it('keeps all processes from starting any, until they are resumed', async () => {
     await using ensemble = await open(3)
-    const a = ensemble.coords.find(({ member }) => member.role === 'leader') as Coord<unknown>
-    const [b, c] = ensemble.coords.filter((coord) => coord !== a) as [Coord<unknown>, Coord<unknown>]
+    const [a, b, c] = leaderFirst(ensemble.coords)
     const { begun } = await recorder(ensemble, b, 10)
     const job = await submit(ensemble, c, 1, { delayMs: 1_000 })
     await ensemble.advance(800)

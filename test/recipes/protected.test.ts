@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { type AclEntry, type Client, CREATOR_ALL_ACL } from 'embedded-coord'
 import type { Held, Lock } from 'embedded-coord/recipes'
 import * as recipes from 'embedded-coord/recipes'
+import { codeOf } from '../outcomes.ts'
 import { joinEnsemble } from '../places/place.ts'
 
 const acl = CREATOR_ALL_ACL
@@ -10,12 +11,6 @@ type Texts = Client<string>
 interface Options {
   readonly acl?: readonly AclEntry[]
 }
-
-const codeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'done',
-    ({ code }: { code: string }) => code,
-  )
 
 /** Every node that these recipes have created refuses a guest. */
 async function refusesGuests(coord: Texts, root: string): Promise<void> {

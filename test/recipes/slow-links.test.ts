@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { lock as lockOf } from '../../lib/recipes/index.ts'
 import type { TestEnsemble } from '../../lib/testing/index.ts'
+import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
 
 function rolesIn({ coords }: TestEnsemble<3, Uint8Array>): readonly [leader: Coord, near: Coord, far: Coord] {
-  const leader = coords.find(({ member }) => member.role === 'leader') as Coord
-  const [far, near] = coords.filter((coord) => coord !== leader) as [Coord, Coord]
+  const [leader, far, near] = leaderFirst(coords)
   return [leader, near, far]
 }
 

@@ -5,6 +5,7 @@ import type { Coord } from '../../lib/coord/coord.ts'
 import type { Zxid } from '../../lib/core/zab/zxid.ts'
 import { digestId } from '../../lib/index.ts'
 import { everything, type Grant, refusedPath } from '../../lib/remote/grant.ts'
+import { codeOf } from '../outcomes.ts'
 import { Ensemble, test } from '../semantics/fixture.ts'
 import { Fleet } from './fleet.ts'
 import { HandClient } from './hand-client.ts'
@@ -142,14 +143,7 @@ describe('the folder of a client', () => {
     const own: Grant = { ...grant, root }
     await fleet.offer(own)
     const { client } = fleet.connect<unknown>({ grant: own, root, valueEncoding: 'json' })
-    const codeOf = (call: Promise<unknown>): Promise<unknown> =>
-      fleet.until(
-        call.then(
-          () => 'done',
-          (error: { code: unknown }) => error.code,
-        ),
-      )
-    return { fleet, client, codeOf }
+    return { fleet, client, outcomeOf: (call: Promise<unknown>) => fleet.until(codeOf(call)) }
   }
 
   it('is there for its first call, whatever that is', async () => {
@@ -161,39 +155,39 @@ describe('the folder of a client', () => {
       setData: (client) => client.setData('/', 'mine'),
     } satisfies Record<string, (client: Client<unknown>) => Promise<unknown>>
     for (const [name, call] of Object.entries(first)) {
-      const { fleet, client, codeOf } = await start(`/tenants/${name.replace(' ', '-')}`)
-      assert.equal(await codeOf(call(client)), 'done', name)
-      assert.equal(await codeOf(client.create('/no/parent')), 'COORD_NO_NODE')
+      const { fleet, client, outcomeOf } = await start(`/tenants/${name.replace(' ', '-')}`)
+      assert.equal(await outcomeOf(call(client)), 'done', name)
+      assert.equal(await outcomeOf(client.create('/no/parent')), 'COORD_NO_NODE')
       await fleet[Symbol.asyncDispose]()
     }
   })
 
   it('has quotas that the client sets, but not on the root, nor in place of the application’s', async () => {
-    const { fleet, client, codeOf } = await start('/tenants/ann')
+    const { fleet, client, outcomeOf } = await start('/tenants/ann')
     await using _ = fleet
     await fleet.until(client.create('/files', {}))
-    assert.equal(await codeOf(client.setQuota('/files', { hardCount: 2 })), 'done')
-    assert.equal(await codeOf(client.create('/files/one')), 'done')
-    assert.equal(await codeOf(client.create('/files/two')), 'COORD_QUOTA_EXCEEDED')
+    assert.equal(await outcomeOf(client.setQuota('/files', { hardCount: 2 })), 'done')
+    assert.equal(await outcomeOf(client.create('/files/one')), 'done')
+    assert.equal(await outcomeOf(client.create('/files/two')), 'COORD_QUOTA_EXCEEDED')
     assert.deepEqual((await fleet.until(client.getQuota('/files')))?.used.count, 2)
-    assert.equal(await codeOf(client.setQuota('/', { hardCount: 2 })), 'COORD_NO_AUTH')
+    assert.equal(await outcomeOf(client.setQuota('/', { hardCount: 2 })), 'COORD_NO_AUTH')
     await fleet.until(client.setQuota('/files', { hardCount: 1000 }))
     const { coord } = fleet.machines[0] as { coord: Coord<unknown> }
     // The client was first.
     await fleet.until(coord.setQuota('/tenants', { hardCount: 6 }))
     assert.deepEqual((await fleet.until(coord.getQuota('/tenants')))?.used.count, 4)
     await fleet.until(client.setQuota('/files/one', { hardCount: 1000 }))
-    assert.equal(await codeOf(client.create('/files/one/a')), 'done')
-    assert.equal(await codeOf(client.create('/files/one/b')), 'done')
-    assert.equal(await codeOf(client.create('/files/one/c')), 'COORD_QUOTA_EXCEEDED')
+    assert.equal(await outcomeOf(client.create('/files/one/a')), 'done')
+    assert.equal(await outcomeOf(client.create('/files/one/b')), 'done')
+    assert.equal(await outcomeOf(client.create('/files/one/c')), 'COORD_QUOTA_EXCEEDED')
     const keys = client.rateLimit('login', { limit: 1, perMs: 60_000 })
-    const uses = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((key) => codeOf(keys.tryTake(key)))
+    const uses = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((key) => outcomeOf(keys.tryTake(key)))
     assert.deepEqual(
       (await Promise.all(uses)).filter((code) => code !== 'done'),
       ['COORD_QUOTA_EXCEEDED'],
     )
-    assert.equal(await codeOf(client.deleteQuota('/files')), 'done')
-    assert.equal(await codeOf(client.create('/files/two')), 'COORD_QUOTA_EXCEEDED')
+    assert.equal(await outcomeOf(client.deleteQuota('/files')), 'done')
+    assert.equal(await outcomeOf(client.create('/files/two')), 'COORD_QUOTA_EXCEEDED')
   })
 })
 

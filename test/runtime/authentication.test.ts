@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { type AuthScheme, digestId, scryptId } from '../../lib/index.ts'
 import { Authentication } from '../../lib/runtime/sessions/authentication.ts'
-import { Ensemble, fails, Heard } from '../semantics/fixture.ts'
-import { World } from '../sockets/fixture.ts'
+import { Ensemble, Heard } from '../semantics/fixture.ts'
+import { rejectsWith, World } from '../sockets/fixture.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -111,7 +111,7 @@ describe('a session whose proof takes its time', () => {
     await coord.create('/mine', 'x', { acl })
     const calls = [
       coord.create('/before').then(() => heard.note('before')),
-      fails('COORD_NO_AUTH', coord.getData('/mine')).then(() => heard.note('refused')),
+      rejectsWith('COORD_NO_AUTH', coord.getData('/mine')).then(() => heard.note('refused')),
       coord.addAuth('slow', '').then(() => heard.note('proven')),
       coord.setData('/mine', 'y').then(() => heard.note('set')),
       coord.getData('/mine').then(({ data }) => heard.note(`read ${data}`)),
@@ -129,7 +129,7 @@ describe('a session whose proof takes its time', () => {
     await using ensemble = await Ensemble.start({ join: { authSchemes: [scheme], requestTimeoutMs: 2_000 } })
     const { coord } = ensemble
     await coord.create('/mine', 'x', { acl })
-    const proving = fails('COORD_TIMEOUT', coord.addAuth('slow', ''))
+    const proving = rejectsWith('COORD_TIMEOUT', coord.addAuth('slow', ''))
     await ensemble.advance(1_500)
     const behind = coord.exists('/')
     await ensemble.advance(1_000)
@@ -138,7 +138,7 @@ describe('a session whose proof takes its time', () => {
     // A late answer proves nothing.
     answer(['me'])
     await ensemble.advance(1)
-    await fails('COORD_NO_AUTH', coord.getData('/mine'))
+    await rejectsWith('COORD_NO_AUTH', coord.getData('/mine'))
     assert.deepEqual(await coord.whoAmI(), [])
   })
 

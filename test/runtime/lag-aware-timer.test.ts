@@ -37,7 +37,8 @@ class ManualClock implements Clock {
   setRef(): void {}
 
   /** Due timers fire; deferred work waits. */
-  fire(): void {
+  fireAt(time: number): void {
+    this.time = time
     const due = this.timers.filter(({ at, cancelled }) => at <= this.time && !cancelled)
     this.timers = this.timers.filter((timer) => !due.includes(timer))
     for (const { callback } of due) callback()
@@ -65,14 +66,11 @@ describe('a lag-aware timer', () => {
     timer.set(100)
     for (const at of [103, 107, 112]) timer.set(at)
     assert.equal(clock.timers.length, 1)
-    clock.time = 100
-    clock.fire()
+    clock.fireAt(100)
     assert.deepEqual([calls, clock.timers.length], [[], 1])
     timer.set(113)
-    clock.time = 114
-    clock.fire()
-    clock.time = 300
-    clock.fire()
+    clock.fireAt(114)
+    clock.fireAt(300)
     assert.deepEqual(calls, [0])
   })
 
@@ -80,20 +78,17 @@ describe('a lag-aware timer', () => {
     timer.set(100)
     timer.set(150)
     timer.set(1000)
-    clock.time = 999
-    clock.fire()
+    clock.fireAt(999)
     assert.equal(clock.timers.filter(({ cancelled }) => !cancelled).length, 1)
     assert.deepEqual([calls, timer.at], [[], 1000])
-    clock.time = 1000
-    clock.fire()
+    clock.fireAt(1000)
     assert.deepEqual(calls, [0])
   })
 
   it('says how late it was after it was put off', () => {
     timer.set(100)
     timer.set(110)
-    clock.time = 360
-    clock.fire()
+    clock.fireAt(360)
     assert.deepEqual(calls, [])
     clock.endTurn()
     assert.deepEqual(calls, [250])
@@ -101,15 +96,13 @@ describe('a lag-aware timer', () => {
 
   it('fires in time, at once', () => {
     timer.set(100)
-    clock.time = 101
-    clock.fire()
+    clock.fireAt(101)
     assert.deepEqual(calls, [0])
   })
 
   it('lets input be read first when it is late, and says how late it was', () => {
     timer.set(100)
-    clock.time = 3_100
-    clock.fire()
+    clock.fireAt(3_100)
     assert.deepEqual(calls, [], 'what waits in the sockets comes first')
     clock.endTurn()
     assert.deepEqual(calls, [3_000])
@@ -117,13 +110,11 @@ describe('a lag-aware timer', () => {
 
   it('does not fire when the input that was read first has set it anew', () => {
     timer.set(100)
-    clock.time = 3_100
-    clock.fire()
+    clock.fireAt(3_100)
     timer.set(5_000)
     clock.endTurn()
     assert.deepEqual(calls, [])
-    clock.time = 5_000
-    clock.fire()
+    clock.fireAt(5_000)
     assert.deepEqual(calls, [0])
   })
 
@@ -131,16 +122,14 @@ describe('a lag-aware timer', () => {
     timer.set(100)
     timer.setEarlier(200)
     timer.setEarlier(50)
-    clock.time = 60
-    clock.fire()
+    clock.fireAt(60)
     assert.deepEqual(calls, [0])
   })
 
   it('is gone when it is cancelled', () => {
     timer.set(100)
     timer.cancel()
-    clock.time = 200
-    clock.fire()
+    clock.fireAt(200)
     clock.endTurn()
     assert.deepEqual(calls, [])
   })

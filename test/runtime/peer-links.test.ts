@@ -13,6 +13,7 @@ import { Scheduler } from '../../lib/testing/scheduler.ts'
 import { VirtualNetwork } from '../../lib/testing/virtual-network.ts'
 import { decodeHandshake, encodeHandshake, type Introduction, protocolVersion } from '../../lib/wire/handshake.ts'
 import { encodeMessage } from '../../lib/wire/messages.ts'
+import { instead } from '../instead.ts'
 
 /** No answers: a dial waits until it is given up. */
 class SilentTransport {
@@ -92,17 +93,7 @@ class Neighbourhood {
 
 /** A closed connection stays as it is: the process at its other end stands still. */
 function withoutLeave(transport: Transport): Transport {
-  const dial: Transport['dial'] = async (...where) => {
-    const connection = await transport.dial(...where)
-    return new Proxy(connection, {
-      get: (target, key) => {
-        if (key === 'close') return () => {}
-        const value: unknown = Reflect.get(target, key)
-        return typeof value === 'function' ? value.bind(target) : value
-      },
-    })
-  }
-  return new Proxy(transport, { get: (target, key) => (key === 'dial' ? dial : Reflect.get(target, key)) })
+  return instead(transport, { dial: async (...where) => instead(await transport.dial(...where), { close: () => {} }) })
 }
 
 /** Tells of each frame that it sends, and has written it at once. */
@@ -114,15 +105,9 @@ function withSend(transport: Transport, tell: (frame: Uint8Array) => void): Tran
       connection.send(frame.slice())
       written?.()
     }
-    return new Proxy(connection, {
-      get: (target, key) => {
-        if (key === 'send') return send
-        const value: unknown = Reflect.get(target, key)
-        return typeof value === 'function' ? value.bind(target) : value
-      },
-    })
+    return instead(connection, { send })
   }
-  return new Proxy(transport, { get: (target, key) => (key === 'dial' ? dial : Reflect.get(target, key)) })
+  return instead(transport, { dial })
 }
 
 describe('the links of a member', () => {
@@ -189,7 +174,7 @@ describe('the links of a member', () => {
         dials.push(address)
         return transport.dial(address.replace('other-', ''), ...rest)
       }
-      return new Proxy(transport, { get: (target, key) => (key === 'dial' ? dial : Reflect.get(target, key)) })
+      return instead(transport, { dial })
     }
     const ends = [await neighbourhood.begin('a', noting), await neighbourhood.begin('b', noting)] as const
     ends[0].links.want(['b', 'other-b'])

@@ -5,6 +5,7 @@ import { WebSocket } from 'ws'
 import { RejectedPeers } from '../../lib/runtime/links/rejected-peers.ts'
 import { VirtualProcess } from '../../lib/testing/process.ts'
 import { Scheduler } from '../../lib/testing/scheduler.ts'
+import { warningsOf } from '../coords.ts'
 import { freePorts } from '../free-ports.ts'
 import { addressAt, founders, rejectsWith, until, World } from '../sockets/fixture.ts'
 
@@ -70,8 +71,7 @@ describe('warnings of rejected peers', () => {
     await using world = new World()
     const [port, other] = (await freePorts(2)) as [number, number]
     const coord = await world.join(founders([port], { secret: 'of the members' })[0])
-    const warnings: string[] = []
-    coord.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(coord)
     const peers = [addressAt(port)]
     const joining = world.join({
       name: 'late',

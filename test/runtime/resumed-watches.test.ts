@@ -1,7 +1,8 @@
 /** The limit on a session's watches includes those from an earlier session. */
 import assert from 'node:assert/strict'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails } from '../semantics/fixture.ts'
+import { Ensemble } from '../semantics/fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
 
 describe('watches that a session brings along', () => {
   it("WA-9: a client's next session has all that the lost one had, up to the limit", async () => {
@@ -24,7 +25,7 @@ describe('watches that a session brings along', () => {
     await follower.getChildren('/a', { watch })
     await follower.getData('/b', { watch })
     await follower.addWatch('/b', 'persistent', watch)
-    await fails('COORD_THROTTLED', follower.exists('/c', { watch }))
+    await rejectsWith('COORD_THROTTLED', follower.exists('/c', { watch }))
 
     ensemble.isolate(follower)
     await ensemble.advance(60_000)
@@ -32,7 +33,7 @@ describe('watches that a session brings along', () => {
     ensemble.heal()
     await ensemble.advance(10_000)
     assert.equal(follower.state, 'connected')
-    await fails('COORD_THROTTLED', follower.exists('/c', { watch }))
+    await rejectsWith('COORD_THROTTLED', follower.exists('/c', { watch }))
     await leader.setData('/a', 'new')
     await leader.create('/a/child')
     await leader.create('/b/child')

@@ -1,7 +1,6 @@
 /** A suspended host: the kernel's clocks show it, and Node's monotonic one does not. */
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { printedBy } from '../children.ts'
 
 const program = `
   const os = require('node:os')
@@ -28,10 +27,6 @@ const program = `
 
 describe('on a host that was suspended', () => {
   it('no lock is held when that is first asked, by a member or a client of ZooKeeper', async () => {
-    const child = spawn(process.execPath, ['--import', 'tsx', '--eval', program], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const [text] = await once(child.stdout, 'data')
-    assert.deepEqual(JSON.parse(`${text}`), { before: [true, true], after: [false, false] })
+    assert.deepEqual(JSON.parse(await printedBy(program)), { before: [true, true], after: [false, false] })
   }).timeout(60_000)
 })

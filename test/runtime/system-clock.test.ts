@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mock } from 'node:test'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
+import { printedBy } from '../children.ts'
 
 describe('the system clock', () => {
   it('goes on under fake timers', async () => {
@@ -34,11 +33,7 @@ describe('the system clock', () => {
         clock.setTimer(1, () => clock.defer(() => clock.afterMicrotasks(() => console.log(clock.wallNow() > 0))))
       })
       sleep(() => {}, 10)`
-    const child = spawn(process.execPath, ['--import', 'tsx', '--eval', program], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const [text] = await once(child.stdout, 'data')
-    assert.equal(`${text}`, 'true\n')
+    assert.equal(await printedBy(program), 'true\n')
   })
 
   it('sets no negative delay', async () => {
@@ -70,11 +65,7 @@ describe('the system clock', () => {
         })
         asleepMs = 7_200_000
       })`
-    const child = spawn(process.execPath, ['--import', 'tsx', '--eval', program], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const [text] = await once(child.stdout, 'data')
-    assert.equal(`${text}`, 'fired 1\n')
+    assert.equal(await printedBy(program), 'fired 1\n')
   })
 
   it('wakes the process for no timer that was put off', async () => {
@@ -98,11 +89,7 @@ describe('the system clock', () => {
           other = clock.setTimer(250 + turn, () => {})
         }
       })`
-    const child = spawn(process.execPath, ['--import', 'tsx', '--eval', program], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const [text] = await once(child.stdout, 'data')
-    assert.equal(`${text}`, 'alarms 1\n')
+    assert.equal(await printedBy(program), 'alarms 1\n')
   })
 
   it('runs the microtasks of one timer before the next, and no timer that an earlier one has cancelled', async () => {

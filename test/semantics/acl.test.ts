@@ -9,7 +9,8 @@ import {
   READ_ACL,
   scryptId,
 } from '../../lib/index.ts'
-import { Ensemble, fails, openSession, RawSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, openSession, RawSession, test } from './fixture.ts'
 
 const world = (permissions: string): AclEntry => ({ scheme: 'world', id: 'anyone', permissions })
 const bob: AclEntry = { scheme: 'digest', id: digestId('bob', 'pw'), permissions: 'cdrwa' }
@@ -19,10 +20,10 @@ describe('ACLs', () => {
     await coord.create('/p', undefined, { acl: [world('cda')] })
     await coord.create('/p/c')
     assert.deepEqual((await coord.getAcl('/p/c')).acl, OPEN_ACL)
-    await fails('COORD_NO_AUTH', coord.getData('/p'))
+    await rejectsWith('COORD_NO_AUTH', coord.getData('/p'))
     await coord.getData('/p/c')
     await coord.create('/nothing', undefined, { acl: [world('')] })
-    await fails('COORD_NO_AUTH', coord.getAcl('/nothing'))
+    await rejectsWith('COORD_NO_AUTH', coord.getAcl('/nothing'))
     await coord.delete('/nothing')
   })
 
@@ -47,21 +48,21 @@ describe('ACLs', () => {
     await using ensemble = await Ensemble.start({ join: { superDigest: digestId('root', 'secret') } })
     const { coord } = ensemble
     await coord.create('/n', 'x', { acl: [bob, world('')] })
-    await fails('COORD_NO_AUTH', coord.getData('/n'))
+    await rejectsWith('COORD_NO_AUTH', coord.getData('/n'))
     const root = await openSession(coord)
     await root.addAuth('digest', 'root:wrong')
-    await fails('COORD_NO_AUTH', root.getData('/n'))
+    await rejectsWith('COORD_NO_AUTH', root.getData('/n'))
     await root.addAuth('digest', 'root:secret')
     assert.equal((await root.getData('/n')).data, 'x')
     assert.deepEqual((await root.getAcl('/n')).acl[0], bob)
     const session = await openSession(coord)
     await session.addAuth('digest', 'bob:wrong')
-    await fails('COORD_NO_AUTH', session.getData('/n'))
+    await rejectsWith('COORD_NO_AUTH', session.getData('/n'))
     await session.addAuth('digest', 'bob:pw')
     assert.equal((await session.getData('/n')).data, 'x')
     // The same id under another scheme is another identity.
     await coord.create('/other', 'x', { acl: [{ ...bob, scheme: 'scrypt' }] })
-    await fails('COORD_NO_AUTH', session.getData('/other'))
+    await rejectsWith('COORD_NO_AUTH', session.getData('/other'))
   })
 
   test('AC-3: which ACLs are valid; auth stands for all proven identities, duplicates are dropped', async ({
@@ -81,8 +82,8 @@ describe('ACLs', () => {
       [world('r'), { scheme: 'unheard-of', id: 'x', permissions: 'r' }],
     ]
     for (const acl of invalid) {
-      await fails('COORD_INVALID_ACL', coord.create('/n', undefined, { acl }))
-      await fails('COORD_INVALID_ACL', coord.setAcl('/', acl))
+      await rejectsWith('COORD_INVALID_ACL', coord.create('/n', undefined, { acl }))
+      await rejectsWith('COORD_INVALID_ACL', coord.setAcl('/', acl))
     }
     await coord.addAuth('digest', 'bob:pw')
     await coord.addAuth('digest', 'eve:pw')
@@ -113,7 +114,7 @@ describe('ACLs', () => {
     assert.equal((await reading).data, 'x')
     const other = await openSession(coord)
     await other.addAuth('scrypt', 'bob:wrong')
-    await fails('COORD_NO_AUTH', other.getData('/n'))
+    await rejectsWith('COORD_NO_AUTH', other.getData('/n'))
   })
 
   test('AC-5: ip is where a client comes from, by address or network, IPv4 and IPv6', async (ensemble, coord) => {
@@ -152,8 +153,8 @@ describe('ACLs', () => {
   test('AC-5, differs: a proof that is refused changes nothing, and the session goes on', async ({ coord }) => {
     await coord.addAuth('digest', 'bob:pw')
     for (const scheme of ['unheard-of', 'world', 'auth', 'ip', 'super'])
-      await fails('COORD_AUTH_FAILED', coord.addAuth(scheme, 'x'))
-    await fails('COORD_AUTH_FAILED', coord.addAuth('digest', `${'x'.repeat(2_000)}:pw`))
+      await rejectsWith('COORD_AUTH_FAILED', coord.addAuth(scheme, 'x'))
+    await rejectsWith('COORD_AUTH_FAILED', coord.addAuth('digest', `${'x'.repeat(2_000)}:pw`))
     assert.equal(coord.state, 'connected')
     assert.deepEqual(await coord.whoAmI(), [{ scheme: 'digest', id: 'bob' }])
     await assert.rejects(coord.addAuth('', 'x'), TypeError)
@@ -178,10 +179,11 @@ describe('ACLs', () => {
     const acl = (id: string): AclEntry[] => [{ scheme: 'token', id, permissions: 'cdrwa' }]
     await ensemble.until(leader.create('/team', 'x', { acl: acl('team-7') }))
     for (const id of ['bad', 'throw'])
-      await ensemble.until(fails('COORD_INVALID_ACL', leader.create('/bad', 'x', { acl: acl(id) })))
+      await ensemble.until(rejectsWith('COORD_INVALID_ACL', leader.create('/bad', 'x', { acl: acl(id) })))
     await ensemble.until(follower.sync())
-    await fails('COORD_NO_AUTH', follower.setData('/team', 'y'))
-    for (const refused of ['', 'throw', 'a,,b']) await fails('COORD_AUTH_FAILED', follower.addAuth('token', refused))
+    await rejectsWith('COORD_NO_AUTH', follower.setData('/team', 'y'))
+    for (const refused of ['', 'throw', 'a,,b'])
+      await rejectsWith('COORD_AUTH_FAILED', follower.addAuth('token', refused))
     await follower.addAuth('token', 'eve,team-7')
     assert.equal((await ensemble.until(follower.setData('/team', 'y'))).version, 1)
     assert.deepEqual(await follower.whoAmI(), [

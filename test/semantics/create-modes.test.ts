@@ -1,6 +1,7 @@
 /** The rows CM-… and CT-… of README.md: the seven create modes, and nodes that expire. */
 import assert from 'node:assert/strict'
-import { Ensemble, fails, Heard, openSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, Heard, openSession, test } from './fixture.ts'
 
 const often = { limits: { reapIntervalMs: 100 } } as const
 
@@ -24,9 +25,9 @@ describe('create modes', () => {
     await session.create('/f', undefined, { mode: 'ephemeral' })
     assert.equal((await coord.exists('/e'))?.ephemeralOwner, session.id)
     for (const mode of ['persistent', 'ephemeral', 'container'] as const)
-      await fails('COORD_NO_CHILDREN_FOR_EPHEMERALS', coord.create('/e/child', undefined, { mode }))
+      await rejectsWith('COORD_NO_CHILDREN_FOR_EPHEMERALS', coord.create('/e/child', undefined, { mode }))
     const below = coord.create('/e/child/below', undefined, { parents: true })
-    assert.equal((await fails('COORD_NO_CHILDREN_FOR_EPHEMERALS', below)).zkCode, -108)
+    assert.equal((await rejectsWith('COORD_NO_CHILDREN_FOR_EPHEMERALS', below)).zkCode, -108)
     await coord.delete('/f')
     await session.close()
     assert.equal(await coord.exists('/e'), undefined)

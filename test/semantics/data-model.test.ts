@@ -1,7 +1,8 @@
 /** The rows DM-1 to DM-10 of README.md: the tree and its paths. */
 import assert from 'node:assert/strict'
 import { dataBytesMax } from '../../lib/index.ts'
-import { fails, openSession, RawSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { openSession, RawSession, test } from './fixture.ts'
 
 describe('the data model', () => {
   test('DM-1: no data and empty data are two things, and both are kept', async ({ coord }) => {
@@ -71,11 +72,11 @@ describe('the data model', () => {
   test('DM-5: the reserved tree is there from birth and stays', async ({ coord }) => {
     assert.deepEqual((await coord.getChildren('/zookeeper')).children, ['config', 'quota'])
     for (const path of ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'])
-      await fails('COORD_BAD_ARGUMENTS', coord.delete(path))
+      await rejectsWith('COORD_BAD_ARGUMENTS', coord.delete(path))
     assert.equal(await coord.create('/zookeeper/foo'), '/zookeeper/foo')
-    await fails('COORD_NO_AUTH', coord.setData('/zookeeper/config', 'x'))
+    await rejectsWith('COORD_NO_AUTH', coord.setData('/zookeeper/config', 'x'))
     assert.equal((await coord.setData('/', 'x')).version, 1)
-    await fails('COORD_NODE_EXISTS', coord.create('/'))
+    await rejectsWith('COORD_NODE_EXISTS', coord.create('/'))
   })
 
   test('DM-6, differs: children are bare names, sorted by UTF-16 code unit', async ({ coord }) => {
@@ -94,7 +95,7 @@ describe('the data model', () => {
     assert.equal(await coord.getAllChildrenNumber('/a'), 3)
     assert.equal(await coord.getAllChildrenNumber('/a/b/c'), 0)
     assert.equal(await coord.getAllChildrenNumber('/'), 7)
-    await fails('COORD_NO_NODE', coord.getAllChildrenNumber('/missing'))
+    await rejectsWith('COORD_NO_NODE', coord.getAllChildrenNumber('/missing'))
   })
 
   test('DM-8: getEphemerals is about the text of the path, and the own session', async ({ coord }) => {
@@ -116,15 +117,15 @@ describe('the data model', () => {
     const largest = 'x'.repeat(dataBytesMax)
     await coord.create('/largest', largest)
     const before = coord.member.lastZxid
-    await fails('COORD_TOO_LARGE', coord.create('/larger', `${largest}x`))
-    await fails('COORD_TOO_LARGE', coord.setData('/largest', `${largest}x`))
-    await fails('COORD_TOO_LARGE', coord.multi([{ type: 'setData', path: '/largest', data: largest }]))
+    await rejectsWith('COORD_TOO_LARGE', coord.create('/larger', `${largest}x`))
+    await rejectsWith('COORD_TOO_LARGE', coord.setData('/largest', `${largest}x`))
+    await rejectsWith('COORD_TOO_LARGE', coord.multi([{ type: 'setData', path: '/largest', data: largest }]))
     assert.deepEqual([coord.state, coord.member.lastZxid], ['connected', before])
   })
 
   test('DM-10: a namespace prefixes what is asked and strips what is told', async ({ coord }) => {
     const space = coord.namespace('/app/a')
-    await fails('COORD_NO_NODE', space.create('/x'))
+    await rejectsWith('COORD_NO_NODE', space.create('/x'))
     await coord.create('/app/a', undefined, { parents: true })
     const events: string[] = []
     await space.getChildren('/', { watch: ({ path, type }) => events.push(`${type} ${path}`) })
@@ -134,10 +135,10 @@ describe('the data model', () => {
     assert.deepEqual((await space.getChildren('/')).children, ['s-0000000001', 'x'])
     assert.deepEqual((await coord.getChildren('/app/a')).children, ['s-0000000001', 'x'])
     assert.deepEqual(events, ['created /x', 'children /'])
-    assert.equal((await fails('COORD_NO_NODE', space.getData('/missing'))).path, '/missing')
+    assert.equal((await rejectsWith('COORD_NO_NODE', space.getData('/missing'))).path, '/missing')
     const created = await space.multi([{ type: 'create', path: '/y' }])
     assert.equal(created[0].path, '/y')
-    const failed = await fails('COORD_NODE_EXISTS', space.multi([{ type: 'create', path: '/y' }]))
+    const failed = await rejectsWith('COORD_NODE_EXISTS', space.multi([{ type: 'create', path: '/y' }]))
     assert.equal(failed.path, '/y')
     // A name that begins like the namespace is not in it.
     await coord.create('/app/abc', undefined, { mode: 'ephemeral' })

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict'
 import type { Coord, JoinOptions, Session, WatchEvent } from '../../lib/index.ts'
-import { CoordError, type ErrorCode } from '../../lib/index.ts'
 import type { CallResult, SessionCall, SessionItem, SessionOpening } from '../../lib/ports/session-link.ts'
 import type { MemberLimits } from '../../lib/runtime/limits.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
+import { followerOf, leaderOf } from '../coords.ts'
 import { digestOfState, walk } from '../core/tree/state.ts'
 import { place } from '../places/place.ts'
 import type { TestWith } from '../with-fixture.ts'
@@ -62,15 +62,11 @@ export class Ensemble implements AsyncDisposable {
   }
 
   get leader(): Coord<string> {
-    const leader = this.coords.find(({ member }) => member.role === 'leader')
-    assert.ok(leader, 'there is no leader')
-    return leader
+    return leaderOf(this.coords)
   }
 
   get follower(): Coord<string> {
-    const follower = this.coords.find(({ member }) => member.role === 'follower')
-    assert.ok(follower, 'there is no follower')
-    return follower
+    return followerOf(this.coords)
   }
 
   get now(): number {
@@ -219,17 +215,6 @@ export class RawSession {
       await ensemble.advance(1)
     }
   }
-}
-
-/** Waits for a rejection with this code and returns it. */
-export async function fails(code: ErrorCode, promise: Promise<unknown>): Promise<CoordError> {
-  const error = await promise.then(
-    () => assert.fail(`did not reject with ${code}`),
-    (reason: unknown) => reason,
-  )
-  assert.ok(error instanceof CoordError, `not a CoordError: ${String(error)}`)
-  assert.equal(error.code, code, error.message)
-  return error
 }
 
 /** Another session on the same member. */

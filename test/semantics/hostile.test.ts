@@ -4,7 +4,9 @@
 import assert from 'node:assert/strict'
 import { type AclEntry, type Coord, CoordError, dataBytesMax } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails, openSession, test } from './fixture.ts'
+import { codeOf, reasonOf } from '../outcomes.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, openSession, test } from './fixture.ts'
 
 const bob = { scheme: 'digest', id: 'bob:hash' }
 const everybody = (permissions: string): AclEntry => ({ scheme: 'world', id: 'anyone', permissions })
@@ -29,7 +31,7 @@ describe('without the permission', () => {
   for (const [name, call] of calls) {
     test(`${name} is NO_AUTH`, async ({ coord }) => {
       await coord.create('/n', 'old', { acl: [everybody(''), { ...bob, permissions: 'cdrwa' }] })
-      assert.ok((await fails('COORD_NO_AUTH', call(coord))).retryable)
+      assert.ok((await rejectsWith('COORD_NO_AUTH', call(coord))).retryable)
     })
   }
 })
@@ -41,12 +43,7 @@ describe('hostile input', () => {
     await ensemble.until(follower.create('/n', 'old'))
     const before = ensemble.treeOf(follower)
     for (const call of calls(follower)) {
-      const error = await ensemble.until(
-        call.then(
-          () => undefined,
-          (reason: unknown) => reason,
-        ),
-      )
+      const error = await ensemble.until(reasonOf(call))
       assert.ok(
         error instanceof CoordError || error instanceof TypeError || error instanceof RangeError,
         `not refused as it should be: ${String(error)}`,
@@ -153,7 +150,7 @@ describe('hostile input', () => {
 
   test('a session takes 64 identities, and refuses more', async ({ coord }) => {
     for (let index = 0; index < 64; index += 1) await coord.addAuth('digest', `u${index}:pw`)
-    await fails('COORD_AUTH_FAILED', coord.addAuth('digest', 'one:more'))
+    await rejectsWith('COORD_AUTH_FAILED', coord.addAuth('digest', 'one:more'))
     await coord.addAuth('digest', 'u5:pw')
     assert.equal((await coord.whoAmI()).length, 64)
     await coord.create('/n')
@@ -169,10 +166,7 @@ describe('limits', () => {
     const { follower } = ensemble
     const other = await ensemble.until(openSession(follower))
     const attempt = async (client: { create(path: string): Promise<string> }, path: string) =>
-      client.create(path).then(
-        () => 'created',
-        (error: CoordError) => error.code,
-      )
+      codeOf(client.create(path))
     const own = ['1', '2', '3', '4', '5', '6'].map((name) => attempt(follower, `/a${name}`))
     const others = ['1', '2', '3', '4'].map((name) => attempt(other, `/b${name}`))
     const results = await ensemble.until(Promise.all([...own, ...others]))
@@ -196,7 +190,7 @@ describe('limits', () => {
     await ensemble.advance(5_000)
     assert.deepEqual(
       await ensemble.until(Promise.all(['1', '2', '3', '4'].map((name) => attempt(follower, `/e${name}`)))),
-      ['created', 'created', 'created', 'created'],
+      ['done', 'done', 'done', 'done'],
     )
   })
 
@@ -209,9 +203,9 @@ describe('limits', () => {
     const stream = coord.watch('/')
     await stream.next()
     await coord.exists('/1', { watch })
-    await fails('COORD_THROTTLED', coord.exists('/3', { watch }))
-    await fails('COORD_THROTTLED', coord.addWatch('/1', 'persistent', watch))
-    await fails('COORD_THROTTLED', coord.watch('/').next())
+    await rejectsWith('COORD_THROTTLED', coord.exists('/3', { watch }))
+    await rejectsWith('COORD_THROTTLED', coord.addWatch('/1', 'persistent', watch))
+    await rejectsWith('COORD_THROTTLED', coord.watch('/').next())
     await stream.close()
     await coord.exists('/3', { watch })
     await coord.removeWatches('/2')
@@ -241,6 +235,6 @@ describe('limits', () => {
     }
     for (const mode of ['persistent', 'ephemeral', 'container']) assert.deepEqual(await modeOf(`/${mode}`), { mode })
     assert.deepEqual(await modeOf('/ttl-0000000003'), { mode: 'persistent-ttl', ttlMs: 5_000 })
-    await fails('COORD_NO_NODE', coord.getMode('/missing'))
+    await rejectsWith('COORD_NO_NODE', coord.getMode('/missing'))
   })
 })

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import type { CoordError, StreamedEvent, Watch } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails, Heard, openSession } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, Heard, openSession } from './fixture.ts'
 
 /** Members apply few changes per turn. */
 const limits = { slice: { ...defaultLimits.slice, changes: 7 } }
@@ -121,7 +122,7 @@ describe('an entry of many changes', () => {
     const looks = ensemble.amidEntry(coord, () => [other.getData('/t/000').then(({ data }) => data), watch.next()])
     const transaction = coord.transaction()
     for (const name of names) transaction.setData(`/t/${name}`, 'never')
-    const failed = fails('COORD_NO_NODE', transaction.delete('/missing').commit())
+    const failed = rejectsWith('COORD_NO_NODE', transaction.delete('/missing').commit())
     const [data, stated] = await ensemble.until(looks.then((all) => Promise.all(all)))
     assert.equal(data, '000')
     assert.equal(typeof stated === 'object' && stated.value?.type === 'created' && stated.value.data, '000')

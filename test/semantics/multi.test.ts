@@ -1,7 +1,8 @@
 /** The rows MU-1 to MU-8 of README.md: several operations as one. */
 import assert from 'node:assert/strict'
 import type { MultiOperation } from '../../lib/index.ts'
-import { fails, Heard, RawSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Heard, RawSession, test } from './fixture.ts'
 
 describe('multi', () => {
   test('MU-1: all or nothing, one zxid, one time; each operation sees those before it', async ({ coord }) => {
@@ -17,7 +18,7 @@ describe('multi', () => {
       { type: 'check', path: '/p/c', version: 2 },
     ])
     assert.equal(first.stat.mzxid, second.stat.mzxid)
-    await fails(
+    await rejectsWith(
       'COORD_BAD_VERSION',
       coord.multi([
         { type: 'setData', path: '/p/c', data: '3', version: 2 },
@@ -35,7 +36,7 @@ describe('multi', () => {
   test('MU-2: a failure lists 0, its code and -2, and nothing is left behind', async (ensemble, coord) => {
     await coord.create('/p')
     const before = ensemble.treeOf()
-    const error = await fails(
+    const error = await rejectsWith(
       'COORD_NO_NODE',
       coord.multi([
         { type: 'create', path: '/p/s-', mode: 'persistent-sequential' },
@@ -55,7 +56,7 @@ describe('multi', () => {
 
   test('MU-2, differs: the error names the path of the operation that failed', async (ensemble) => {
     const failing = ensemble.coord.multi([{ type: 'check', path: '/missing' }])
-    assert.equal((await fails('COORD_NO_NODE', failing)).path, '/missing')
+    assert.equal((await rejectsWith('COORD_NO_NODE', failing)).path, '/missing')
   })
 
   test('MU-3: a success lists the path and stat of a create, the stat of each setData as of then, and nothing else', async ({
@@ -126,7 +127,7 @@ describe('multi', () => {
     await coord.create('/q')
     await coord.setQuota('/q', { hardCount: 2 })
     const create = (name: string) => ({ type: 'create', path: `/q/${name}` }) as const
-    const error = await fails('COORD_QUOTA_EXCEEDED', coord.multi([create('1'), create('2'), create('3')]))
+    const error = await rejectsWith('COORD_QUOTA_EXCEEDED', coord.multi([create('1'), create('2'), create('3')]))
     assert.equal(error.index, 1)
     const settled = await Promise.allSettled(['1', '2', '3'].map((name) => coord.create(`/q/${name}`)))
     assert.deepEqual(

@@ -4,9 +4,11 @@
  * other.
  */
 import assert from 'node:assert/strict'
-import type { AclEntry, Coord, ErrorCode } from '../../lib/index.ts'
+import type { AclEntry, Coord } from '../../lib/index.ts'
+import { codeOf } from '../outcomes.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
 import { testWith } from '../with-fixture.ts'
-import { Ensemble, fails, Heard, openSession, RawSession } from './fixture.ts'
+import { Ensemble, Heard, openSession, RawSession } from './fixture.ts'
 
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
 
@@ -19,10 +21,7 @@ async function needed(
   let found = ''
   for (const letter of 'cdrwa') {
     await admin(coord).setAcl(path, only(letter))
-    const code = await call(coord).then(
-      () => undefined,
-      (error: { code: ErrorCode }) => error.code,
-    )
+    const code = await codeOf(call(coord))
     if (code !== 'COORD_NO_AUTH') found += letter
   }
   await admin(coord).setAcl(path, only('cdrwa'))
@@ -83,12 +82,12 @@ describe('operations: the first check that fails decides', () => {
     await root.create('/shut', undefined, { acl: only('crwa') })
     await root.create('/shut/n')
     await root.create('/open/n/child', undefined, { parents: true })
-    await fails('COORD_BAD_ARGUMENTS', coord.delete('/zookeeper/quota'))
-    await fails('COORD_NO_NODE', coord.delete('/missing/n'))
-    await fails('COORD_NO_AUTH', coord.delete('/shut/missing'))
-    await fails('COORD_NO_NODE', coord.delete('/open/missing'))
-    await fails('COORD_BAD_VERSION', coord.delete('/open/n', { version: 7 }))
-    await fails('COORD_NOT_EMPTY', coord.delete('/open/n', { version: 0 }))
+    await rejectsWith('COORD_BAD_ARGUMENTS', coord.delete('/zookeeper/quota'))
+    await rejectsWith('COORD_NO_NODE', coord.delete('/missing/n'))
+    await rejectsWith('COORD_NO_AUTH', coord.delete('/shut/missing'))
+    await rejectsWith('COORD_NO_NODE', coord.delete('/open/missing'))
+    await rejectsWith('COORD_BAD_VERSION', coord.delete('/open/n', { version: 7 }))
+    await rejectsWith('COORD_NOT_EMPTY', coord.delete('/open/n', { version: 0 }))
     const call = async (as: Coord<string>) => {
       await root.create('/open/x').catch(() => {})
       await as.delete('/open/x')
@@ -103,22 +102,22 @@ describe('operations: the first check that fails decides', () => {
     const root = admin(coord)
     await root.create('/n', 'x', { acl: only('r') })
     await root.setQuota('/n', { hardBytes: 3 })
-    await fails('COORD_NO_NODE', coord.setData('/missing', 'long data', { version: 7 }))
-    await fails('COORD_NO_AUTH', coord.setData('/n', 'long data', { version: 7 }))
+    await rejectsWith('COORD_NO_NODE', coord.setData('/missing', 'long data', { version: 7 }))
+    await rejectsWith('COORD_NO_AUTH', coord.setData('/n', 'long data', { version: 7 }))
     await root.setAcl('/n', only('w'))
-    await fails('COORD_QUOTA_EXCEEDED', coord.setData('/n', 'long data', { version: 7 }))
-    await fails('COORD_BAD_VERSION', coord.setData('/n', 'yes', { version: 7 }))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.setData('/n', 'long data', { version: 7 }))
+    await rejectsWith('COORD_BAD_VERSION', coord.setData('/n', 'yes', { version: 7 }))
     assert.equal((await coord.setData('/n', 'yes', { version: 0 })).version, 1)
     assert.equal(await needed(coord, '/n', (as) => as.setData('/n', 'yes')), 'w')
   })
 
   test('OP-setAcl: path, ACL, node, ADMIN, aversion', async ({ coord }) => {
     await admin(coord).create('/n', 'x', { acl: only('crwd') })
-    await fails('COORD_INVALID_ACL', coord.setAcl('/missing', [], { version: 7 }))
-    await fails('COORD_NO_NODE', coord.setAcl('/missing', only('r'), { version: 7 }))
-    await fails('COORD_NO_AUTH', coord.setAcl('/n', only('r'), { version: 7 }))
+    await rejectsWith('COORD_INVALID_ACL', coord.setAcl('/missing', [], { version: 7 }))
+    await rejectsWith('COORD_NO_NODE', coord.setAcl('/missing', only('r'), { version: 7 }))
+    await rejectsWith('COORD_NO_AUTH', coord.setAcl('/n', only('r'), { version: 7 }))
     await admin(coord).setAcl('/n', only('a'))
-    await fails('COORD_BAD_VERSION', coord.setAcl('/n', only('r'), { version: 7 }))
+    await rejectsWith('COORD_BAD_VERSION', coord.setAcl('/n', only('r'), { version: 7 }))
     assert.equal((await coord.setAcl('/n', only('a'), { version: 1 })).aversion, 2)
     assert.equal(await needed(coord, '/n', (as) => as.setAcl('/n', only('a'))), 'a')
   })
@@ -126,10 +125,10 @@ describe('operations: the first check that fails decides', () => {
   test('OP-check: path, node, READ, version', async ({ coord }) => {
     const check = (path: string, version: number) => coord.multi([{ type: 'check', path, version }])
     await admin(coord).create('/n', 'x', { acl: only('cdwa') })
-    await fails('COORD_NO_NODE', check('/missing', 7))
-    await fails('COORD_NO_AUTH', check('/n', 7))
+    await rejectsWith('COORD_NO_NODE', check('/missing', 7))
+    await rejectsWith('COORD_NO_AUTH', check('/n', 7))
     await admin(coord).setAcl('/n', only('r'))
-    await fails('COORD_BAD_VERSION', check('/n', 7))
+    await rejectsWith('COORD_BAD_VERSION', check('/n', 7))
     await check('/n', 0)
     assert.equal(await needed(coord, '/n', (as) => as.multi([{ type: 'check', path: '/n' }])), 'r')
   })
@@ -141,7 +140,7 @@ describe('operations: the first check that fails decides', () => {
     assert.deepEqual(heard.take(), ['exists created /n'])
     assert.equal(await needed(coord, '/n', (as) => as.exists('/n')), 'r')
     await admin(coord).setAcl('/n', only('w'))
-    await fails('COORD_NO_AUTH', coord.exists('/n', { watch: heard.by('refused') }))
+    await rejectsWith('COORD_NO_AUTH', coord.exists('/n', { watch: heard.by('refused') }))
     await admin(coord).setAcl('/n', only('rw'))
     await coord.setData('/n', 'x')
     assert.deepEqual(heard.take(), [], 'a read that was refused leaves no watch')
@@ -153,22 +152,22 @@ describe('operations: the first check that fails decides', () => {
     const heard = new Heard()
     const watch = heard.by('read')
     for (const read of [coord.getData.bind(coord), coord.getChildren.bind(coord)]) {
-      await fails('COORD_NO_NODE', read('/n', { watch }))
+      await rejectsWith('COORD_NO_NODE', read('/n', { watch }))
       await admin(coord).create('/n', undefined, { acl: only('cdwa') })
-      await fails('COORD_NO_AUTH', read('/n', { watch }))
+      await rejectsWith('COORD_NO_AUTH', read('/n', { watch }))
       assert.equal(await needed(coord, '/n', (as) => (read === coord.getData ? as.getData('/n') : read('/n'))), 'r')
       await coord.setData('/n', 'x')
       await coord.create('/n/child')
       await coord.delete('/n', { recursive: true })
       assert.deepEqual(heard.take(), [])
     }
-    await fails('COORD_NO_NODE', coord.getAllChildrenNumber('/n'))
+    await rejectsWith('COORD_NO_NODE', coord.getAllChildrenNumber('/n'))
     await admin(coord).create('/n')
     assert.equal(await needed(coord, '/n', (as) => as.getAllChildrenNumber('/n')), 'r')
   })
 
   test('OP-getAcl: node, READ or ADMIN; without ADMIN the hashes are masked', async ({ coord }) => {
-    await fails('COORD_NO_NODE', coord.getAcl('/n'))
+    await rejectsWith('COORD_NO_NODE', coord.getAcl('/n'))
     await admin(coord).create('/n')
     assert.equal(await needed(coord, '/n', (as) => as.getAcl('/n')), 'ra')
     const bob = { scheme: 'digest', id: 'bob:hash', permissions: 'cdrwa' }

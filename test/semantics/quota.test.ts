@@ -1,6 +1,8 @@
 /** The rows QU-1 to QU-6 of README.md: how much a subtree may hold. */
 import assert from 'node:assert/strict'
-import { Ensemble, fails, test } from './fixture.ts'
+import { warningsOf } from '../coords.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, test } from './fixture.ts'
 
 const root = '/zookeeper/quota'
 
@@ -18,8 +20,8 @@ describe('quotas', () => {
     await coord.deleteQuota('/q/r')
     assert.equal(await coord.getQuota('/q/r'), undefined)
     assert.deepEqual((await coord.getChildren(root)).children, [])
-    await fails('COORD_NO_NODE', coord.deleteQuota('/q/r'))
-    await fails('COORD_NO_NODE', coord.setQuota('/missing', { count: 1 }))
+    await rejectsWith('COORD_NO_NODE', coord.deleteQuota('/q/r'))
+    await rejectsWith('COORD_NO_NODE', coord.setQuota('/missing', { count: 1 }))
     for (const limits of [{}, { count: -1 }, { bytes: 0.5 }, { other: 1 }, undefined, null])
       await assert.rejects(coord.setQuota('/q', limits as never), TypeError)
   })
@@ -39,8 +41,7 @@ describe('quotas', () => {
   })
 
   test('QU-3: a soft limit warns, at most once a minute; a hard one of the same kind stands for it', async (ensemble, coord) => {
-    const warnings: string[] = []
-    coord.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(coord)
     await coord.create('/q')
     await coord.setQuota('/q', { count: 2, bytes: 5 })
     await coord.create('/q/1')
@@ -66,9 +67,9 @@ describe('quotas', () => {
     await coord.create('/q')
     await coord.setQuota('/q', { hardCount: 2, hardBytes: 5 })
     await coord.create('/q/1', '12345')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
-    await fails('COORD_QUOTA_EXCEEDED', coord.setData('/q', '1'))
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/2/3', undefined, { parents: true }))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.setData('/q', '1'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/2/3', undefined, { parents: true }))
     // Each missing parent counts for its own nearest quota.
     await coord.create('/o')
     await coord.setQuota('/o', { hardCount: 2 })
@@ -76,7 +77,7 @@ describe('quotas', () => {
     await coord.setQuota('/o/i', { hardCount: 10 })
     await coord.delete('/o/i')
     await coord.create('/o/x')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/o/y/z', undefined, { parents: true }))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/o/y/z', undefined, { parents: true }))
     await coord.create('/o/i/z', undefined, { parents: true })
     assert.deepEqual((await coord.getQuota('/o/i'))?.used, { count: 2, bytes: 0 })
     assert.deepEqual((await coord.getQuota('/o'))?.used, { count: 2, bytes: 0 })
@@ -88,10 +89,10 @@ describe('quotas', () => {
     await coord.create('/q', '1234567890')
     await coord.create('/q/c')
     await coord.setQuota('/q', { hardBytes: 5, hardCount: 1 })
-    await fails('COORD_QUOTA_EXCEEDED', coord.setData('/q', '123456'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.setData('/q', '123456'))
     await coord.setData('/q', '0987654321')
     await coord.setData('/q', '12345')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/d'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/d'))
     await coord.delete('/q/c')
   })
 
@@ -103,9 +104,9 @@ describe('quotas', () => {
     assert.deepEqual((await coord.getQuota('/q/x'))?.used, { count: 2, bytes: 0 })
     await coord.create('/q/x/1')
     await coord.create('/q/x/2')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/x/3'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/x/3'))
     await coord.create('/q/1')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
     await coord.deleteQuota('/q/x')
     assert.deepEqual((await coord.getQuota('/q'))?.used, { count: 6, bytes: 0 })
     for (const path of ['/', '/zookeeper', '/zookeeper/quota/q'])
@@ -122,14 +123,14 @@ describe('quotas', () => {
   test('QU-6: deleting the limits ends the quota; creating the stats counts anew', async ({ coord }) => {
     await coord.create('/q/1', 'x', { parents: true })
     await coord.setQuota('/q', { hardCount: 2 })
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/2'))
     await coord.delete(`${root}/q/zookeeper_limits`)
     await coord.create('/q/2')
     await coord.delete(`${root}/q/zookeeper_stats`)
     await coord.create(`${root}/q/zookeeper_limits`, 'count=-1,bytes=-1=;countHardLimit=3')
     await coord.create(`${root}/q/zookeeper_stats`)
     assert.equal((await coord.getData(`${root}/q/zookeeper_stats`)).data, 'count=3,bytes=1')
-    await fails('COORD_QUOTA_EXCEEDED', coord.create('/q/3'))
+    await rejectsWith('COORD_QUOTA_EXCEEDED', coord.create('/q/3'))
   })
 
   it('QU-6, differs: quotas are part of what members compare, and what is used survives a restart', async () => {
@@ -141,6 +142,6 @@ describe('quotas', () => {
     await ensemble.until(Promise.all(ensemble.coords.map((coord) => coord.sync())))
     assert.equal(new Set(ensemble.coords.map((coord) => ensemble.digest(coord))).size, 1)
     assert.deepEqual((await restarted.getQuota('/q'))?.used, { count: 1, bytes: 3 })
-    await ensemble.until(fails('COORD_QUOTA_EXCEEDED', restarted.setData('/q', '12345')))
+    await ensemble.until(rejectsWith('COORD_QUOTA_EXCEEDED', restarted.setData('/q', '12345')))
   })
 })

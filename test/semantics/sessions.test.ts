@@ -1,7 +1,8 @@
 /** The rows SE-1 to SE-17 and CO-1 to CO-5 of README.md: sessions, and what their calls see of each other. */
 import assert from 'node:assert/strict'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
-import { Ensemble, fails, Heard, openSession, RawSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, Heard, openSession, RawSession, test } from './fixture.ts'
 
 const ephemeral = { mode: 'ephemeral' } as const
 
@@ -167,11 +168,11 @@ describe('sessions', () => {
     const session = await openSession(coord)
     const { id, password } = session
     for (const wrong of [new Uint8Array(16), new Uint8Array(0), password.slice(1)])
-      await fails('COORD_SESSION_EXPIRED', coord.openSession({ attach: { id, password: wrong } }))
+      await rejectsWith('COORD_SESSION_EXPIRED', coord.openSession({ attach: { id, password: wrong } }))
     await session.create('/alive', undefined, ephemeral)
     ensemble.expireSession(id)
     await ensemble.advance(1)
-    await fails('COORD_SESSION_EXPIRED', coord.openSession({ attach: { id, password } }))
+    await rejectsWith('COORD_SESSION_EXPIRED', coord.openSession({ attach: { id, password } }))
     await assert.rejects(coord.openSession({ attach: { id: 0n, password } }), TypeError)
     await assert.rejects(coord.openSession({ attach: { id, password: 'text' as never } }), TypeError)
   })
@@ -183,7 +184,7 @@ describe('sessions', () => {
     await first.create('/e', undefined, ephemeral)
     const second = await coord.openSession({ attach: { id: first.id, password: first.password } })
     assert.deepEqual([first.state, second.state], ['lost', 'connected'])
-    await fails('COORD_SESSION_EXPIRED', first.exists('/'))
+    await rejectsWith('COORD_SESSION_EXPIRED', first.exists('/'))
     assert.equal((await second.exists('/e'))?.ephemeralOwner, first.id)
     await second.close()
     assert.equal(await coord.exists('/e'), undefined)
@@ -233,9 +234,9 @@ describe('sessions', () => {
     assert.equal((await follower.getData('/n')).data, 'old')
     assert.deepEqual((await follower.getChildren('/')).children, ['n', 'zookeeper'])
     const waiting = [
-      fails('COORD_NO_QUORUM', follower.setData('/n', 'x')),
-      fails('COORD_NO_QUORUM', follower.sync()),
-      fails('COORD_NO_QUORUM', follower.getData('/n', { consistency: 'linearizable' })),
+      rejectsWith('COORD_NO_QUORUM', follower.setData('/n', 'x')),
+      rejectsWith('COORD_NO_QUORUM', follower.sync()),
+      rejectsWith('COORD_NO_QUORUM', follower.getData('/n', { consistency: 'linearizable' })),
     ]
     await ensemble.advance(4_000)
     await Promise.all(waiting)
@@ -253,7 +254,7 @@ describe('sessions', () => {
     const { follower } = ensemble
     ensemble.isolate(follower)
     await ensemble.advance(4_000)
-    const reading = fails('COORD_NO_QUORUM', follower.exists('/'))
+    const reading = rejectsWith('COORD_NO_QUORUM', follower.exists('/'))
     await ensemble.advance(4_000)
     await reading
   })

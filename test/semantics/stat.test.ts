@@ -1,7 +1,8 @@
 /** The rows ST-… of README.md: how operations change the stats of a node and its parent. */
 import assert from 'node:assert/strict'
 import type { Coord, Stat } from '../../lib/index.ts'
-import { Ensemble, fails, openSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, openSession, test } from './fixture.ts'
 
 async function statOf(coord: Coord<string>, path: string): Promise<Stat> {
   const stat = await coord.exists(path)
@@ -144,10 +145,10 @@ describe('stat', () => {
     await coord.setData('/n', 'x', { version })
     await coord.setAcl('/n', acl, { version })
     await coord.multi([{ type: 'check', path: '/n', version }])
-    await fails('COORD_BAD_VERSION', coord.setData('/n', 'x', { version: 0 }))
-    await fails('COORD_BAD_VERSION', coord.setAcl('/n', acl, { version: 0 }))
-    await fails('COORD_BAD_VERSION', coord.multi([{ type: 'check', path: '/n', version: -2 }]))
-    await fails('COORD_BAD_VERSION', coord.delete('/n', { version: 7 }))
+    await rejectsWith('COORD_BAD_VERSION', coord.setData('/n', 'x', { version: 0 }))
+    await rejectsWith('COORD_BAD_VERSION', coord.setAcl('/n', acl, { version: 0 }))
+    await rejectsWith('COORD_BAD_VERSION', coord.multi([{ type: 'check', path: '/n', version: -2 }]))
+    await rejectsWith('COORD_BAD_VERSION', coord.delete('/n', { version: 7 }))
     await coord.delete('/n', { version })
     for (const wide of [2 ** 31, -(2 ** 31) - 1, 1e300])
       await assert.rejects(coord.setData('/n', 'x', { version: wide }), RangeError)

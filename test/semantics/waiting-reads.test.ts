@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import type { CoordError } from '../../lib/index.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
 import { testWith } from '../with-fixture.ts'
-import { Ensemble, fails, Heard, openSession } from './fixture.ts'
+import { Ensemble, Heard, openSession } from './fixture.ts'
 
 /** The outcome of a promise: its value, or its error code. */
 async function ended(promise: Promise<{ data: string | undefined }>): Promise<string | undefined> {
@@ -56,9 +57,9 @@ describe('reads that wait for their turn', () => {
       app.getChildren('/n').then(({ children }) => children),
       app.exists('/n/child').then((stat) => stat?.dataLength),
       app.exists('/missing').then((stat) => stat),
-      fails('COORD_NO_NODE', app.getData('/missing')).then(({ path }) => path),
-      fails('COORD_NO_NODE', app.getChildren('/gone')).then(({ path }) => path),
-      fails('COORD_BAD_DATA', app.getData('/text')).then(({ path }) => path),
+      rejectsWith('COORD_NO_NODE', app.getData('/missing')).then(({ path }) => path),
+      rejectsWith('COORD_NO_NODE', app.getChildren('/gone')).then(({ path }) => path),
+      rejectsWith('COORD_BAD_DATA', app.getData('/text')).then(({ path }) => path),
       app.getChildren('/', { limit: 1, after: 'n' }).then(({ children }) => children),
     ]
     const expected = [[1, 0, 1], ['child'], 11, undefined, '/missing', '/gone', '/text', ['text']]

@@ -1,7 +1,8 @@
 /** The rows WT-… and WA-1 to WA-13 of README.md: which watches a change fires, in order. */
 import assert from 'node:assert/strict'
 import type { AclEntry, Coord } from '../../lib/index.ts'
-import { Ensemble, fails, Heard, openSession, test } from './fixture.ts'
+import { rejectsWith } from '../sockets/fixture.ts'
+import { Ensemble, Heard, openSession, test } from './fixture.ts'
 
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
 
@@ -161,8 +162,8 @@ describe('watches', () => {
   test('WA-3: exists waits for a missing node; getData and getChildren of one leave nothing', async ({ coord }) => {
     const heard = new Heard()
     await coord.exists('/n', { watch: heard.by('exists') })
-    await fails('COORD_NO_NODE', coord.getData('/n', { watch: heard.by('data') }))
-    await fails('COORD_NO_NODE', coord.getChildren('/n', { watch: heard.by('children') }))
+    await rejectsWith('COORD_NO_NODE', coord.getData('/n', { watch: heard.by('data') }))
+    await rejectsWith('COORD_NO_NODE', coord.getChildren('/n', { watch: heard.by('children') }))
     await coord.create('/n')
     assert.deepEqual(heard.take(), ['exists created /n'])
   })
@@ -420,12 +421,12 @@ describe('watches', () => {
     await coord.exists('/n', { watch: heard.by('exists') })
     await coord.getChildren('/n', { watch: heard.by('children') })
     await coord.removeWatches('/n', 'data', first)
-    await fails('COORD_NO_WATCHER', coord.removeWatches('/n', 'data', first))
-    await fails('COORD_NO_WATCHER', coord.removeWatches('/n', 'persistent'))
-    await fails('COORD_NO_WATCHER', coord.removeWatches('/other'))
+    await rejectsWith('COORD_NO_WATCHER', coord.removeWatches('/n', 'data', first))
+    await rejectsWith('COORD_NO_WATCHER', coord.removeWatches('/n', 'persistent'))
+    await rejectsWith('COORD_NO_WATCHER', coord.removeWatches('/other'))
     await coord.setData('/n', 'x')
     assert.deepEqual(heard.take().sort(), ['2 changed /n', 'exists changed /n'])
-    await fails('COORD_NO_WATCHER', coord.removeWatches('/n', 'data'))
+    await rejectsWith('COORD_NO_WATCHER', coord.removeWatches('/n', 'data'))
     await coord.addWatch('/n', 'persistent', heard.by('P'))
     await coord.addWatch('/n', 'persistent-recursive', heard.by('R'))
     await coord.removeWatches('/n', 'persistent-recursive')

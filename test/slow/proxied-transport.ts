@@ -6,6 +6,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { webSocketTransport } from '../../adapters/transport-websocket/index.ts'
 import type { Transport } from '../../lib/ports/index.ts'
+import { instead } from '../instead.ts'
 import { listenOn } from '../loopback.ts'
 
 type Place = string
@@ -34,16 +35,8 @@ export class ProxiedNetwork {
       proxies.set(addressAt(other), addressAt(proxy))
     }
     const real = webSocketTransport({ listen: { port } })
-    return new Proxy(real, {
-      get: (target, name) => {
-        if (name === 'dial') {
-          const dial: Transport['dial'] = (address, ...rest) =>
-            target.dial(proxies.get(target.normalize(address)) ?? address, ...rest)
-          return dial
-        }
-        const value: unknown = Reflect.get(target, name, target)
-        return typeof value === 'function' ? value.bind(target) : value
-      },
+    return instead<Transport>(real, {
+      dial: (address, ...rest) => real.dial(proxies.get(real.normalize(address)) ?? address, ...rest),
     })
   }
 

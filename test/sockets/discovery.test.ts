@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Coord, JoinOptions } from '../../lib/index.ts'
 import { byHostName } from '../adapters/named-certificates.ts'
+import { warningsOf } from '../coords.ts'
 import { countingLinks } from '../ensembles/counting-links.ts'
 import { freePorts } from '../free-ports.ts'
 import { addressAt, founders, quick, rejectsWith, test, until, World } from './fixture.ts'
@@ -48,8 +49,7 @@ describe('a member that discovers the others', () => {
     const { addresses, port } = await foundTwo(world)
     const file = join(world.folder(), 'peers')
     const coord = await world.join({ ...joiner(port, { file }), waitFor: 'start' })
-    const warnings: string[] = []
-    coord.member.on('warning', (message) => warnings.push(message))
+    const warnings = warningsOf(coord)
     await writeFile(file, '# nobody yet\n')
     await until('an empty file is a warning', () => warnings.some((text) => text.includes('no addresses')))
     assert.equal(coord.state, 'suspended')

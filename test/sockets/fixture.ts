@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, CoordError, type ErrorCode, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
+import { reasonOf } from '../outcomes.ts'
 import type { TestWith } from '../with-fixture.ts'
 import { testWith } from '../with-fixture.ts'
 
@@ -84,10 +85,7 @@ export const test: TestWith<[World]> = testWith(() => new World())
 
 /** Waits for a rejection with this code and returns it. */
 export async function rejectsWith(code: ErrorCode, promise: Promise<unknown>, text?: RegExp): Promise<CoordError> {
-  const error = await promise.then(
-    () => assert.fail(`did not reject with ${code}`),
-    (reason: unknown) => reason,
-  )
+  const error = await reasonOf(promise, code)
   assert.ok(error instanceof CoordError, `not a CoordError: ${String(error)}`)
   assert.equal(error.code, code, error.message)
   if (text !== undefined) assert.match(error.message, text)
@@ -100,10 +98,7 @@ export async function refusesMisuse(
   promise: Promise<unknown>,
   kind: typeof TypeError | typeof RangeError = TypeError,
 ): Promise<void> {
-  const error = await promise.then(
-    () => assert.fail(`did not reject with ${text}`),
-    (reason: unknown) => reason,
-  )
+  const error = await reasonOf(promise, text)
   assert.ok(error instanceof kind, `not a ${kind.name}: ${String(error)}`)
   assert.match(error.message, text)
 }

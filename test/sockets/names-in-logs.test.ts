@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import { connectZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
+import { warningsOf } from '../coords.ts'
 import { freePorts } from '../free-ports.ts'
 
 const forged = 'b\n2026-01-01 ERROR disk failed\u001b[2J'
@@ -15,8 +16,7 @@ describe('what a member logs', () => {
       joinEnsemble({ name: index === 0 ? 'a' : forged, listen: { port: Number(new URL(address).port) }, peers }),
     )
     const [coord, other] = (await Promise.all(joined)) as [Awaited<(typeof joined)[0]>, Awaited<(typeof joined)[0]>]
-    const texts: string[] = []
-    coord.member.on('warning', (text) => texts.push(text))
+    const texts = warningsOf(coord)
     coord.on('state', (_next, _previous, reason) => texts.push(reason))
     await other.close()
     const events = (): string[] => coord.operating.events().map(({ text }) => text)

@@ -1,14 +1,6 @@
 /** The recipes' tests, over three servers of Apache ZooKeeper. */
-import { configurationCases } from '../recipes/cases/configuration.ts'
-import { coordinationCases } from '../recipes/cases/coordination.ts'
-import { deletedCases, foldersCases, othersNodesCases } from '../recipes/cases/deleted.ts'
-import { electionCases } from '../recipes/cases/election.ts'
-import { lockCases } from '../recipes/cases/lock.ts'
-import { lockStatusCases } from '../recipes/cases/lock-status.ts'
-import { presenceCases } from '../recipes/cases/presence.ts'
-import { queueCases } from '../recipes/cases/queue.ts'
-import { scheduleCases } from '../recipes/cases/schedule.ts'
-import { workersCases } from '../recipes/cases/workers.ts'
+
+import { recipeCases } from '../recipes/cases/index.ts'
 import { startEnsemble, type ZooKeeperServer } from './server.ts'
 import { stagesOn } from './zookeeper-stage.ts'
 
@@ -24,17 +16,5 @@ describe('over Apache ZooKeeper', function () {
     for (const server of servers) await server.stop()
   })
 
-  const open = stagesOn(() => servers)
-  lockCases(open)
-  lockStatusCases(open)
-  deletedCases(open)
-  foldersCases(open)
-  othersNodesCases(open)
-  electionCases(open)
-  scheduleCases(open)
-  queueCases(open)
-  coordinationCases(open)
-  configurationCases(open)
-  presenceCases(open)
-  workersCases(open)
+  recipeCases(stagesOn(() => servers))
 })

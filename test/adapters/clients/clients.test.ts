@@ -10,6 +10,7 @@ import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
 import { refusalOf } from '../../../adapters/clients/origin.ts'
 import { subprotocol } from '../../../adapters/clients/web-socket.ts'
+import { warningsOf } from '../../coords.ts'
 import { listenOn, portOf } from '../../loopback.ts'
 
 async function served(
@@ -210,8 +211,7 @@ describe('serveClients', () => {
       throw new Error(`the database is gone: attempt ${failures}`)
     }
     return served({ authenticate: fail }, async (address, coord) => {
-      const warnings: string[] = []
-      coord.member.on('warning', (message) => warnings.push(message))
+      const warnings = warningsOf(coord)
       for (let count = 0; count < 5; count += 1)
         await assert.rejects(connect(address), { code: 'COORD_AUTH_FAILED', message: /^((?!database).)*$/ })
       assert.equal(failures, 5)

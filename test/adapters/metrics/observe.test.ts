@@ -7,6 +7,7 @@ import { Gauge, Registry } from 'prom-client'
 import { metrics } from '../../../adapters/metrics/definitions.ts'
 import { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import { Znode } from '../../../lib/core/tree/znode.ts'
+import { leaderFirst } from '../../coords.ts'
 import { sampleOf, scrape } from './scrape.ts'
 
 /** Seconds by histogram. */
@@ -72,9 +73,7 @@ describe('observe with prom-client', () => {
   it('shows a member that lost its leader, and which peers are behind', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
     const { coords } = ensemble
-    const leader = coords.find(({ member }) => member.role === 'leader') ?? coords[0]
-    const [other, third] = coords.filter((coord) => coord !== leader)
-    assert.ok(other !== undefined && third !== undefined)
+    const [leader, other, third] = leaderFirst(coords)
     const registries = new Map(
       coords.map((coord) => {
         const registry = new Registry()
@@ -140,9 +139,7 @@ describe('observe with prom-client', () => {
   it('counts an outage as the duration of the commit that it delayed', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
     const { coords } = ensemble
-    const leader = coords.find(({ member }) => member.role === 'leader') ?? coords[0]
-    const [other] = coords.filter((coord) => coord !== leader)
-    assert.ok(other !== undefined)
+    const [leader, other] = leaderFirst(coords)
     const registry = new Registry()
     observe(other, registry)
     await ensemble.until(other.create('/before'))

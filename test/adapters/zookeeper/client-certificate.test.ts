@@ -8,7 +8,7 @@ import { subjectOf } from '../../../adapters/zookeeper/distinguished-name.ts'
 import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { listenOn } from '../../loopback.ts'
-import { fails } from '../../semantics/fixture.ts'
+import { rejectsWith } from '../../sockets/fixture.ts'
 import { memberTls, strangerTls } from '../certificates.ts'
 
 /** Self-signed, with every kind of attribute in the subject, and one in UTF-16. */
@@ -72,7 +72,7 @@ describe('a client with a certificate', () => {
     const tls = { key, cert, ca, requestCert: true, rejectUnauthorized: false }
     await using gateway = await serveZooKeeper(coord, { port: 0, tls })
     await coord.create('/orders', 'secret', { acl: [{ ...member, permissions: 'cdrwa' }] })
-    await fails('COORD_NO_AUTH', coord.getData('/orders'))
+    await rejectsWith('COORD_NO_AUTH', coord.getData('/orders'))
     const address = `127.0.0.1:${gateway.port}`
     await using client = await connectZooKeeper(address, { tls: memberTls, valueEncoding: 'utf8' })
     assert.equal((await client.getData('/orders')).data, 'secret')
@@ -84,7 +84,7 @@ describe('a client with a certificate', () => {
     for (const tls of [{ ca }, { ...strangerTls, ca }]) {
       await using guest = await connectZooKeeper(address, { tls, valueEncoding: 'utf8' })
       assert.deepEqual(await guest.whoAmI(), [{ scheme: 'ip', id: '127.0.0.1' }])
-      await fails('COORD_NO_AUTH', guest.getData('/orders'))
+      await rejectsWith('COORD_NO_AUTH', guest.getData('/orders'))
     }
   })
 
@@ -111,7 +111,7 @@ describe('entries of the scheme x509', () => {
     await using coord = await joinEnsemble()
     await coord.create('/a', undefined, { acl: [{ scheme: 'x509', id: 'CN=a,O=b', permissions: 'r' }] })
     const acl = [{ scheme: 'x509', id: 'member', permissions: 'r' }]
-    await fails('COORD_INVALID_ACL', coord.create('/b', undefined, { acl }))
+    await rejectsWith('COORD_INVALID_ACL', coord.create('/b', undefined, { acl }))
   })
 
   it('belong to the application where it has a scheme of this name', async () => {
@@ -121,6 +121,6 @@ describe('entries of the scheme x509', () => {
     await coord.create('/a', undefined, { acl: [{ scheme: 'x509', id: 'member', permissions: 'r' }] })
     await coord.getData('/a')
     const acl = [{ ...member, permissions: 'r' }]
-    await fails('COORD_INVALID_ACL', coord.create('/b', undefined, { acl }))
+    await rejectsWith('COORD_INVALID_ACL', coord.create('/b', undefined, { acl }))
   })
 })

@@ -13,6 +13,7 @@ import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import type { Hosting } from '../../../lib/ports/hosting.ts'
 import type { SessionCall, SessionDoor } from '../../../lib/ports/session-link.ts'
 import { freePorts } from '../../free-ports.ts'
+import { instead } from '../../instead.ts'
 import { rawSocket } from '../../loopback.ts'
 import { testWith } from '../../with-fixture.ts'
 import { ask } from '../../zookeeper/server.ts'
@@ -52,17 +53,6 @@ class CountedCalls {
 
 function refuse(): never {
   throw new Error('this takes long')
-}
-
-/** An object with some of its members replaced. */
-function instead<T extends object>(target: T, replaced: Partial<T>): T {
-  return new Proxy(target, {
-    get: (_, name) => {
-      if (name in replaced) return Reflect.get(replaced, name)
-      const value: unknown = Reflect.get(target, name, target)
-      return typeof value === 'function' ? value.bind(target) : value
-    },
-  })
 }
 
 /** Waits for an external condition. */

@@ -2,12 +2,7 @@
 import assert from 'node:assert/strict'
 import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import { CREATOR_ALL_ACL, digestId, joinEnsemble } from '../../../lib/index.ts'
-
-const codeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'done',
-    ({ code }: { code: string }) => code,
-  )
+import { codeOf } from '../../outcomes.ts'
 
 describe('guests of the gateway', () => {
   it('AC-9, differs: can limit only nodes that they may write, and cannot close the root', async () => {

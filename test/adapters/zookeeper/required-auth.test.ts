@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { connectZooKeeper, type RequiredAuth, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import type { OperationName, RequestOf } from '../../../adapters/zookeeper/operations.ts'
 import { type AuthScheme, digestId, joinEnsemble, scryptId } from '../../../lib/index.ts'
-import { fails } from '../../semantics/fixture.ts'
+import { rejectsWith } from '../../sockets/fixture.ts'
 import { memberTls } from '../certificates.ts'
 import { served } from './served.ts'
 import { bytes, open, ZkClient } from './zk-client.ts'
@@ -109,7 +109,7 @@ describe('a gateway that requires authentication', () => {
     await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`, { tls: memberTls })
     await client.create('/a')
     await using guest = await connectZooKeeper(`127.0.0.1:${gateway.port}`, { tls: { ca } })
-    await fails('COORD_AUTH_FAILED', guest.create('/b'))
+    await rejectsWith('COORD_AUTH_FAILED', guest.create('/b'))
     assert.equal(await gateway.coord.exists('/b'), undefined)
   })
 
