@@ -5,8 +5,8 @@
 import type { Client } from '../../lib/coord/client.ts'
 import { Random } from '../../lib/testing/random.ts'
 import { LivesWorld, runWorkloads } from '../recipes/swarm/lives.ts'
+import { testSeeds } from '../recipes/swarm/seeds.ts'
 import type { WorkloadFactory } from '../recipes/swarm/workload.ts'
-import { workloads } from '../recipes/swarm/workloads.ts'
 import { Fleet, type RemoteProcess } from './fleet.ts'
 
 type World = LivesWorld<Client<unknown>>
@@ -119,20 +119,6 @@ export async function runRemoteSeed(seed: number, factories: readonly WorkloadFa
   }
 }
 
-/** One test per seed: two of the workloads in one world. */
 export function remoteSwarm(start: number, seeds: number): void {
-  const chosen = process.env['WORKLOADS']?.split(',')
-  const names = Object.keys(workloads)
-  describe('the recipes over remote clients under random faults', () => {
-    for (let seed = start; seed < start + seeds; seed += 1) {
-      const pair = chosen ?? [names[seed % names.length] as string, names[(seed * 3 + 1) % names.length] as string]
-      const distinct = [...new Set(pair)]
-      it(`seed ${seed}: ${distinct.join(', ')}`, async () => {
-        await runRemoteSeed(
-          seed,
-          distinct.map((name) => workloads[name] as WorkloadFactory),
-        )
-      }).timeout(600_000)
-    }
-  })
+  describe('the recipes over remote clients under random faults', () => testSeeds(runRemoteSeed, start, seeds, 600_000))
 }

@@ -1,0 +1,16 @@
+import type { WorkloadFactory } from './workload.ts'
+import { workloads } from './workloads.ts'
+
+type Run = (seed: number, factories: readonly WorkloadFactory[]) => Promise<unknown>
+
+/** One test per seed: two of the workloads in one world. */
+export function testSeeds(run: Run, start: number, seeds: number, timeoutMs: number): void {
+  const chosen = process.env['WORKLOADS']?.split(',')
+  const names = Object.keys(workloads)
+  for (let seed = start; seed < start + seeds; seed += 1) {
+    const pair = chosen ?? [names[seed % names.length] as string, names[(seed * 3 + 1) % names.length] as string]
+    const distinct = [...new Set(pair)]
+    const factories = distinct.map((name) => workloads[name] as WorkloadFactory)
+    it(`seed ${seed}: ${distinct.join(', ')}`, () => run(seed, factories)).timeout(timeoutMs)
+  }
+}
