@@ -1,7 +1,7 @@
 /** What holds for a rate limit, also while a member of an earlier release may be in the ensemble. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
-import type { EarlierRateLimit } from '../../lib/recipes/earlier/rate-limit.ts'
+import type { FallbackRateLimit } from '../../lib/recipes/fallback/rate-limit.ts'
 import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
 
@@ -11,7 +11,7 @@ type LimitOf = (
   coord: Pick<Coord<unknown>, 'recipeContext' | 'rateLimit'>,
   name: string,
   options: typeof login,
-) => Pick<EarlierRateLimit, 'take' | 'tryTake' | 'giveBack' | 'reset' | 'status'>
+) => Pick<FallbackRateLimit, 'take' | 'tryTake' | 'giveBack' | 'reset' | 'status'>
 
 /** The most uses in any period. */
 export function mostIn(times: readonly number[], perMs: number): number {
