@@ -40,6 +40,16 @@ export interface LimitAnswer {
   readonly grant: Grant | undefined
 }
 
+export interface RateLimitAnswer {
+  readonly isGranted: boolean
+  /** How many uses are left. */
+  readonly remaining: number
+  /** After this time there are more; after a refusal: enough for this call. 0 if none counts. */
+  readonly resetMs: number
+  /** What was granted does not count, for example because the login succeeded. Does nothing after a refusal, or a second time. */
+  readonly giveBack: () => Promise<void>
+}
+
 type Item = DecisionAnswer<'limit'>['items'][number]
 export type Grant = Omit<DecisionRequest<'limit'>['back'][number], 'key'>
 

@@ -19,9 +19,9 @@ import {
   type Stat,
 } from '../context.ts'
 import { createIn } from '../folders.ts'
+import type { RateLimitAnswer } from '../limit-calls.ts'
 import { isConflict } from '../line.ts'
 import { absolutePath, below, encodedName, nameOf, nodeName, parentOf } from '../paths.ts'
-import type { RateLimitAnswer } from '../rate-limit.ts'
 import { backOff, Limiter, throwIfAborted, untilAborted } from '../waiting.ts'
 import {
   countingAt,
