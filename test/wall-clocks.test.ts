@@ -12,7 +12,7 @@ const ownClock = /\b(wallNow|wallMs|Date\.now)\b/
 const othersClock = /\.timeMs\b|\b(mtime|ctime|submittedAt|changedAt)\b(?!:)/
 
 /** What released versions do stays as it was, until it goes. */
-const ofReleased = /(^|\/)earlier\b|^recipes\/rate-limit\.ts$/
+const ofReleased = /(^|\/)earlier\b/
 
 /** The functions and methods of a file, each with its comment: the formatter puts their ends on lines of their own. */
 const functionsIn = (text: string): string[] =>

@@ -195,6 +195,7 @@ class Key {
     }
   }
 
+  /** Without a recent write, it compares the wall clocks of two machines. A wrong clock changes this answer, but grants no use. */
   async status({ limit, perMs }: RateLimitOptions): Promise<RateLimitStatus> {
     const found = await inSomeSession(this.#context, (session) => readNode(session, this.#path, {}))
     const now = this.#context.clock.now()
