@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from '../../lib/index.ts'
-import { has, LockTests, processesWith, until } from '../adapters/cli/locked.ts'
+import { has, LockTests, ownSleep, processesWith, until } from '../adapters/cli/locked.ts'
 import { freePorts } from '../free-ports.ts'
 
 describe('embedded-coord lock', function () {
@@ -175,11 +175,12 @@ describe('embedded-coord lock', function () {
   })
 
   it('waits for all that the command has started, and names it, but not for daemons', async () => {
-    const started = `sleep 2 & setsid sleep 61 > daemon 2>&1 & exit 3`
+    const sleeping = ownSleep()
+    const started = `sleep 2 & setsid ${sleeping} > daemon 2>&1 & exit 3`
     const shell = tests.shell(`$cli lock ${path} -- sh -c '${started}'; code=$?; echo "code $code"`)
     assert.match(await shell.prints('code 3'), /sleep \(pid \d+\)/)
     assert.equal(await isFree(), true)
-    const [daemon] = processesWith('sleep 61')
+    const [daemon] = processesWith(sleeping)
     process.kill(daemon as number)
   })
 

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from '../../lib/index.ts'
-import { has, LockTests, processesWith, until } from '../adapters/cli/locked.ts'
+import { has, LockTests, ownSleep, processesWith, until } from '../adapters/cli/locked.ts'
 
 describe('embedded-coord lock', () => {
   let tests: LockTests
@@ -111,16 +111,18 @@ describe('embedded-coord lock', () => {
     let delayMs = 0
     for (const run of runs) {
       const isGroup = run % 2 === 1
-      const shell = tests.shell(`exec $cli lock ${path} -- sh -c 'echo > started; exec sleep 6${run}'`)
+      const sleeping = ownSleep()
+      // With the shell's output open, a command that is left would only put off the shell's end.
+      const shell = tests.shell(`exec $cli lock ${path} -- sh -c 'exec >&- 2>&-; echo > started-${run}; exec ${sleeping}'`)
       if (run < 2) {
         // How long a start takes here.
         const began = performance.now()
-        await until(() => tests.read('started') !== '')
+        await until(() => tests.read(`started-${run}`) !== '')
         delayMs = performance.now() - began
       } else await sleep(delayMs * (0.8 + (0.4 * run) / runs.length))
       process.kill((isGroup ? -1 : 1) * (shell.child.pid as number), 'SIGTERM')
       assert.equal(await shell.ended, 'SIGTERM', `run ${run}`)
-      assert.deepEqual(processesWith(`sleep 6${run}`), [])
+      assert.deepEqual(processesWith(sleeping), [], `run ${run}`)
       assert.equal(await tests.contenders(path), 0)
     }
   })

@@ -1,5 +1,6 @@
 /** `embedded-coord lock` as processes, also on a terminal, with a member in the test's process. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -133,6 +134,9 @@ export function has(command: string): boolean {
     return false
   }
 }
+
+/** A command that sleeps for a minute, and that no other process of this machine has in its command line. */
+export const ownSleep = (): string => `sleep 60.${randomInt(1e11, 1e12)}`
 
 /** The processes whose command lines contain a text. */
 export function processesWith(text: string): readonly number[] {
