@@ -8,7 +8,7 @@ import { TempFolder } from '../temp-folder.ts'
 describe('a member alone whose directory is deleted or replaced', () => {
   it('ends, and its locks with it, instead of founding an empty ensemble', async () => {
     using directory = new TempFolder()
-    const coord = await joinEnsemble({ storage: new FileStorage(directory.path, { segmentBytes: 65_536 }) })
+    await using coord = await joinEnsemble({ storage: new FileStorage(directory.path, { segmentBytes: 65_536 }) })
     const reasons: string[] = []
     coord.on('state', (state, _previous, reason) => reasons.push(`${state}: ${reason}`))
     const lock = await coord.lock('/lock')
