@@ -115,7 +115,8 @@ export const operators: readonly Case[] = [
       }
     },
   },
-  visitors('downloads of a value of 0.9 MB', 70, 'data&path=/large', (client) =>
+  // Both sizes have more than the 64 MiB that the page keeps unsent. Below them, a download costs half as much.
+  visitors('downloads of a value of 0.9 MB', 200, 'data&path=/large', (client) =>
     client.create('/large', 'x'.repeat(900_000)),
   ),
   visitors('visitors who look at all work', 30, 'work', withWork),
