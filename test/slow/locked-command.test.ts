@@ -113,7 +113,9 @@ describe('embedded-coord lock', () => {
       const isGroup = run % 2 === 1
       const sleeping = ownSleep()
       // With the shell's output open, a command that is left would only put off the shell's end.
-      const shell = tests.shell(`exec $cli lock ${path} -- sh -c 'exec >&- 2>&-; echo > started-${run}; exec ${sleeping}'`)
+      const shell = tests.shell(
+        `exec $cli lock ${path} -- sh -c 'exec >&- 2>&-; echo > started-${run}; exec ${sleeping}'`,
+      )
       if (run < 2) {
         // How long a start takes here.
         const began = performance.now()
