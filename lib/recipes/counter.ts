@@ -2,12 +2,13 @@
  * A counter that all members share: a number in a znode, changed by compare-and-set. A change names the version and the incarnation
  * of the node that it has read, so it never overwrites a change that it has not seen.
  */
+
 import { checkOptions, namesOf, textOf } from '../api/checks.ts'
 import { pause } from '../base/pause.ts'
 import {
   type HandleOptions,
   handleOptions,
-  hasCode,
+  ignoring,
   inSomeSession,
   inTurn,
   openSession,
@@ -17,6 +18,7 @@ import {
 } from './context.ts'
 import { type NumberReading, readNumber } from './number-node.ts'
 import { absolutePath } from './paths.ts'
+import { replaceData } from './rewrite.ts'
 import { Shared } from './shared.ts'
 import { Limiter, throwIfAborted } from './waiting.ts'
 
@@ -109,17 +111,9 @@ export class Counter {
   async #write(session: RecipeSession, value: number, at: NumberReading['at'], signal?: AbortSignal): Promise<boolean> {
     const path = this.#path
     const data = toJson(value)
-    try {
-      if (at === undefined) await session.create(path, data, { parents: true, signal })
-      else {
-        const ifHeld = { path, token: at.czxid }
-        await session.multi([{ type: 'setData', path, data, version: at.version }], { ifHeld, signal })
-      }
-      return true
-    } catch (error) {
-      if (hasCode(error, 'COORD_NODE_EXISTS', 'COORD_BAD_VERSION', 'COORD_LOCK_LOST', 'COORD_NO_NODE')) return false
-      throw error
-    }
+    if (at !== undefined) return (await replaceData(session, path, at, data, signal)) !== undefined
+    const created = session.create(path, data, { parents: true, signal })
+    return (await created.catch(ignoring('COORD_NODE_EXISTS', 'COORD_NO_NODE'))) !== undefined
   }
 }
 

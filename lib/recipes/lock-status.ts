@@ -1,12 +1,14 @@
 /** Which processes hold a lock, a lease or a term, and which ones wait for it. A process can ask the holders to release it. */
+
 import { checkOptions, namesOf, requireText } from '../api/checks.ts'
 import { withJson } from '../api/results.ts'
 import { isShared } from './contenders.ts'
 import {
   findNow,
   type HandleOptions,
-  hasCode,
+  ignoring,
   inSomeSession,
+  type NodeContent,
   type RecipeContext,
   type RecipeSession,
   type Stat,
@@ -15,6 +17,7 @@ import {
 import { listFolder, readPaths } from './folders.ts'
 import { ownerIn, type ProcessRecord, processOf, type ReleaseRequest, requestIn, withRequest } from './holder-data.ts'
 import { absolutePath, below, nameOf } from './paths.ts'
+import { rewrite } from './rewrite.ts'
 import { all, type Standing, standingIn } from './standing.ts'
 import { type AnyRecipeTarget, contextOf } from './target.ts'
 
@@ -103,21 +106,10 @@ export async function askHolder(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const path = absolutePath(context, holder.path)
-  for (;;) {
-    try {
-      return await inSomeSession(context, async (session) => {
-        const { data, stat } = await session.getData(path, { signal })
-        const requested = withRequest(nameOf(path), data, request)
-        if (stat.czxid !== holder.token || requested === undefined) return false
-        await session.setData(path, requested, { version: stat.version, signal })
-        return true
-      })
-    } catch (error) {
-      if (hasCode(error, 'COORD_NO_NODE')) return false
-      // Another process asked at the same time.
-      if (!hasCode(error, 'COORD_BAD_VERSION')) throw error
-    }
-  }
+  const asking = ({ data, stat }: NodeContent): Uint8Array | undefined =>
+    stat.czxid === holder.token ? withRequest(nameOf(path), data, request) : undefined
+  const asked = inSomeSession(context, (session) => rewrite(session, path, asking, signal))
+  return (await asked.catch(ignoring('COORD_NO_NODE'))) ?? false
 }
 
 async function standingAt(session: RecipeSession, folder: string, signal: AbortSignal | undefined): Promise<Standing> {

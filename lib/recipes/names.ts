@@ -4,6 +4,7 @@
  * A bound name is a node `<path>/<name>` whose data is the target. Ids come from one counter, `<path>/.ids`. Each process reserves a
  * block of ids at a time, so most ids cost no message. The counter has a copy at `/ids/<path>`, URI-encoded (number-node.ts).
  */
+
 import { checkOptions, namesOf, requireCount, textOf } from '../api/checks.ts'
 import { emitSafely } from '../api/emit.ts'
 import { CoordError } from '../base/errors.ts'
@@ -14,16 +15,17 @@ import {
   handleOptions,
   hasCode,
   inSomeSession,
+  type NodeContent,
   type RecipeContext,
   readNode,
   signalOf,
   toJson,
 } from './context.ts'
 import { createIn } from './folders.ts'
-import { isConflict } from './line.ts'
 import { Mirror } from './mirror.ts'
 import { reserveIds } from './number-node.ts'
 import { absolutePath, below, nodeName } from './paths.ts'
+import { rewrite } from './rewrite.ts'
 import { View } from './view.ts'
 import { throwIfAborted, untilAborted } from './waiting.ts'
 
@@ -84,25 +86,13 @@ export class Names {
     requireTarget(target)
     const { signal, from } = options
     const path = this.#pathOf(name)
-    await inSomeSession(this.#context, async (session) => {
-      if (from === undefined) {
-        await session.setData(path, toJson(target), { signal })
-        return
-      }
-      for (;;) {
-        const { data, stat } = await session.getData(path, { signal })
-        if (fromJson(data) !== from)
-          throw new CoordError('COORD_BAD_VERSION', `${name} is not bound to ${from}`, { path })
-        const write = { type: 'setData', path, data: toJson(target), version: stat.version } as const
-        try {
-          await session.multi([write], { ifHeld: { path, token: stat.czxid }, signal })
-          return
-        } catch (error) {
-          // Another process was faster: look at what the name is bound to now.
-          if (!isConflict(error)) throw error
-        }
-      }
-    })
+    const bound = ({ data }: NodeContent): Uint8Array => {
+      if (fromJson(data) === from) return toJson(target)
+      throw new CoordError('COORD_BAD_VERSION', `${name} is not bound to ${from}`, { path })
+    }
+    await inSomeSession<unknown>(this.#context, (session) =>
+      from === undefined ? session.setData(path, toJson(target), { signal }) : rewrite(session, path, bound, signal),
+    )
   }
 
   /** Frees a name. Does nothing if it is free. */

@@ -16,26 +16,29 @@ import { CoordError } from '../base/errors.ts'
 import {
   deleteIfThere,
   type HandleOptions,
-  hasCode,
   ignoring,
   inSomeSession,
+  type NodeContent,
   type RecipeContext,
   type RecipeSession,
   readNode,
   toJson,
 } from './context.ts'
 import { listFolder } from './folders.ts'
+import { isConflict } from './line.ts'
 import { revisionIn, revisionRecord, type StoredRevision } from './past-revisions.ts'
 import { below } from './paths.ts'
 import {
   type Author,
   historyName,
   type PublishOptions,
+  type RollOut,
   rollOutName,
   rollOutOf,
   stored,
   type Values,
 } from './revision-records.ts'
+import { rewrite } from './rewrite.ts'
 import { type Audience, checkAudience } from './rollout.ts'
 
 /** A revision that can still be rolled back. */
@@ -63,7 +66,12 @@ export const revisionsKept = 20
 /** An operation's part of a multi. */
 type Operation = MultiOperation<Uint8Array>
 
-type Prepared = { readonly values: Values; readonly operations: readonly Operation[] }
+interface Prepared {
+  readonly values: Values
+  readonly operations: readonly Operation[]
+  /** The node that the values were read from. */
+  readonly ifHeld?: { readonly path: string; readonly token: bigint }
+}
 
 export class Revisions {
   readonly #context: RecipeContext
@@ -137,24 +145,23 @@ export class Revisions {
   /** Shows the same candidate to another audience. COORD_NO_NODE where there is none. */
   async widen(audience: Audience, { signal }: HandleOptions = {}): Promise<void> {
     checkAudience(audience)
-    await inSomeSession(this.#context, async (session) => {
-      for (;;) {
-        const { rollOut, version } = await this.#candidate(session, signal)
-        const data = toJson({ audience, salt: rollOut.salt, values: stored(rollOut.values) })
-        const written = session.setData(below(this.#root, rollOutName), data, { version, signal })
-        if ((await written.catch(ignoring('COORD_BAD_VERSION'))) !== undefined) return
-      }
-    })
+    const path = below(this.#root, rollOutName)
+    const widened = ({ data }: NodeContent): Uint8Array => {
+      const { salt, values } = candidateIn(path, data)
+      return toJson({ audience, salt, values: stored(values) })
+    }
+    await inSomeSession(this.#context, (session) => rewrite(session, path, widened, signal))
   }
 
   /** Publishes the candidate for all. Resolves with the number of the revision. */
   complete(options: PublishOptions = {}): Promise<number> {
-    const { signal } = options
+    const path = below(this.#root, rollOutName)
     return this.#publish(async (session) => {
-      const { rollOut, version } = await this.#candidate(session, signal)
+      const { data, stat } = await session.getData(path, { signal: options.signal })
       return {
-        values: rollOut.values,
-        operations: [{ type: 'delete', path: below(this.#root, rollOutName), version }],
+        values: candidateIn(path, data).values,
+        operations: [{ type: 'delete', path, version: stat.version }],
+        ifHeld: { path, token: stat.czxid },
       }
     }, options)
   }
@@ -173,15 +180,15 @@ export class Revisions {
     requireText('reason', reason)
     return inSomeSession(this.#context, async (session) => {
       for (;;) {
-        const { values, operations } = await prepare(session)
+        const { values, operations, ifHeld } = await prepare(session)
         await this.#ensureHistory(session, signal)
         const { before, writes } = await this.#writes(session, values, signal)
         const [create, ...purge] = await this.recording(session, before, options)
         try {
-          const [created] = await session.multi([create, ...writes, ...operations, ...purge], { signal })
+          const [created] = await session.multi([create, ...writes, ...operations, ...purge], { ifHeld, signal })
           return numberOf((created as { readonly path: string }).path)
         } catch (error) {
-          if (!hasCode(error, 'COORD_BAD_VERSION', 'COORD_NO_NODE', 'COORD_NODE_EXISTS', 'COORD_NOT_EMPTY')) throw error
+          if (!isConflict(error)) throw error
         }
       }
     })
@@ -258,14 +265,12 @@ export class Revisions {
     })
     return (await Promise.all(records)).flat().sort((one, other) => one.number - other.number)
   }
+}
 
-  async #candidate(session: RecipeSession, signal: AbortSignal | undefined) {
-    const path = below(this.#root, rollOutName)
-    const { data, stat } = await session.getData(path, { signal })
-    const rollOut = rollOutOf(data)
-    if (rollOut === undefined) throw new CoordError('COORD_BAD_DATA', `${path} is no candidate of a roll-out`, { path })
-    return { rollOut, version: stat.version }
-  }
+function candidateIn(path: string, data: Uint8Array | undefined): RollOut {
+  const rollOut = rollOutOf(data)
+  if (rollOut === undefined) throw new CoordError('COORD_BAD_DATA', `${path} is no candidate of a roll-out`, { path })
+  return rollOut
 }
 
 /** The nodes above a key, from the root on. */
