@@ -53,6 +53,6 @@ function run(): number {
     if (done === files.length && changed.some((file) => file.startsWith('lib/core/')))
       status ||= begin('tsx', 'test/sim/run.ts', '--seeds', `${seeds}`)
   }
-  console.log(`${done} of ${near.length} files with tests that the change reaches: \`npm test\` runs all`)
+  console.log(`${done} of ${near.length} files with tests that the change reaches: test/README.md says how to run all`)
   return status
 }

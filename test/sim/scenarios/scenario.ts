@@ -10,7 +10,7 @@ export interface Scenario {
   /** What must hold. */
   readonly title: string
   readonly mutants?: readonly string[]
-  /** It tries so much that `npm test` leaves it to test/slow/simulated. */
+  /** It tries so much that scenarios.test.ts leaves it to test/slow/simulated. */
   readonly isLong?: boolean
   play(this: void): void
 }

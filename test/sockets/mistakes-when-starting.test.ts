@@ -6,7 +6,7 @@ import type { JoinOptions } from '../../lib/index.ts'
 import { memberTls, serverOnlyTls } from '../adapters/certificates.ts'
 import { freePorts } from '../free-ports.ts'
 import { listenOn } from '../loopback.ts'
-import { addressAt, until, World } from '../sockets/fixture.ts'
+import { addressAt, until, World } from './fixture.ts'
 
 /** The options of the processes that a mistake takes. The ports are free, the last ones for founders that never start. */
 type Mistake = (ports: readonly [number, number, number], world: World) => JoinOptions[] | Promise<JoinOptions[]>
