@@ -3,11 +3,23 @@ import { hostname } from 'node:os'
 import { codecOf, type ValueCodec } from '../../lib/api/values.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { Client, RenewingSession } from '../../lib/coord/client.ts'
+import type { Clock } from '../../lib/ports/clock.ts'
+import type { Entropy } from '../../lib/ports/entropy.ts'
 import { FirstContact } from '../../lib/remote/first-contact.ts'
+import type { Dial } from '../../lib/remote/member-contact.ts'
 import { RemoteDoor } from '../../lib/remote/remote-door.ts'
-import type { Ensemble } from './ensemble.ts'
 
 const defaultTimeoutMs = 10_000
+
+/** How a session of the command's own is opened. */
+export interface SessionRoute {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly dial: Dial
+  readonly token?: string | undefined
+  /** How long opening a session may take. */
+  readonly timeoutMs: number
+}
 
 export interface OpenOptions {
   /** The process that others see as the owner. Default: this one. */
@@ -19,11 +31,10 @@ export interface OpenOptions {
 
 /** Resolves once its session is open. */
 export async function openClient(
-  ensemble: Ensemble,
+  ensemble: { sessionRoute(): Promise<SessionRoute> },
   { pid = process.pid, timeoutMs = defaultTimeoutMs, signal }: OpenOptions = {},
 ): Promise<Client<Uint8Array>> {
-  const { clock, entropy } = ensemble
-  const { dial, token, timeoutMs: openingMs } = await ensemble.sessionRoute()
+  const { clock, entropy, dial, token, timeoutMs: openingMs } = await ensemble.sessionRoute()
   const contact = new FirstContact('no member answers')
   const door = new RemoteDoor({ clock, entropy, ...contact.through(dial), token: () => token })
   const renewing = new RenewingSession({

@@ -1,7 +1,8 @@
 /** The configurations in a log. An entry may hold only what changes, so they follow from the one before. */
 import { type Batch, reconfigurationsIn } from '../../lib/core/zab/batch.ts'
 import { type Belonging, foundedConfigurations } from '../../lib/core/zab/belonging.ts'
-import { type Configuration, configurationAfter } from '../../lib/core/zab/configuration.ts'
+import type { Configuration } from '../../lib/core/zab/configuration.ts'
+import { configurationAfter } from '../../lib/core/zab/configuration-history.ts'
 
 export function configurationsIn(batches: readonly Batch[], before: Configuration | undefined): Configuration[] {
   const found: Configuration[] = []

@@ -1,7 +1,7 @@
 /** Who changed a value, when and why, and what it was before. */
 import type { ComponentChild } from 'preact'
 import type { ChangeView, PathHistory } from '../answers.ts'
-import type { Action } from './action.ts'
+import type { Action } from './context.ts'
 import { notationsOf, textOf } from './data.ts'
 import { clock, size } from './format.ts'
 import { html } from './html.ts'

@@ -1,8 +1,8 @@
 /** Lists: a table that becomes a list on a phone, a search field, and pages. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import { type Action, Buttons } from './action.ts'
-import { usePage } from './context.ts'
+import { Buttons } from './action.ts'
+import { type Action, usePage } from './context.ts'
 import { count } from './format.ts'
 import { html } from './html.ts'
 import { type Polled, type Query, usePolled } from './server.ts'

@@ -10,36 +10,15 @@
 import type { MemberId } from './configuration.ts'
 import { compareCredentials, credentialsOf } from './credentials.ts'
 import { yieldToBetterCandidate } from './election.ts'
-import type { MessageOf, StreamId } from './message.ts'
+import type { MessageOf } from './message.ts'
 import type { PersistPurpose } from './output.ts'
 import { isQuorum } from './quorum.ts'
-import { becomeLooking, type Following, type Leading } from './roles.ts'
+import { becomeLooking } from './role-changes.ts'
+import type { Following, Leading } from './roles.ts'
 import { receivedFrom } from './snapshot-stream.ts'
 import { syncLearner } from './synchronization.ts'
 import type { Link, Zab } from './zab.ts'
 import { epochAt, epochMax, epochOf, type Zxid, zxidBefore, zxidZero } from './zxid.ts'
-
-/** What a would-be leader remembers of its epoch. */
-export interface Candidacy {
-  /** When the epoch began. */
-  epochSince: number
-  /** Whether our own promise, and our own NEWLEADER, are durable. */
-  epochPromised: boolean
-  epochCurrent: boolean
-  /** In this epoch, we gave up entries that were not committed. A member that still holds them is not ahead. */
-  givenUpEpoch: number | undefined
-}
-
-/** What a learner says when it begins to follow, and when it promises the epoch. */
-export interface PromiseOfLearner {
-  readonly attempt: number
-  acceptedEpoch: number
-  lastZxid: Zxid
-  /** What it has of a snapshot that was on its way to it. */
-  received: { readonly id: StreamId; readonly chunks: number } | undefined
-  /** Its log is ahead of ours, though only by entries that were never committed. Its promise does not count. */
-  isAhead: boolean
-}
 
 /** A member follows us: at the beginning of a term, or later. */
 export function onFollowerInfo(zab: Zab, leading: Leading, from: Link, message: MessageOf<'followerInfo'>): void {

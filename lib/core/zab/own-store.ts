@@ -6,7 +6,8 @@
  * its store has caught up and holds the promise of the epoch.
  */
 import { isQuorum } from './quorum.ts'
-import { becomeLooking, type Following, type Leading } from './roles.ts'
+import { becomeLooking } from './role-changes.ts'
+import type { Following, Leading } from './roles.ts'
 import type { Zab } from './zab.ts'
 
 /** How much of the log may wait for the store, as a multiple of `tail.bytes`. */

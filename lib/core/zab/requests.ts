@@ -6,6 +6,7 @@
  * that, the leader waits until all members that are here have repeated their requests. Otherwise two voters that both lose their
  * seats would hand leadership to each other for ever, each before it knows of the other's request.
  */
+
 import {
   type Configuration,
   hasFounder,
@@ -18,7 +19,7 @@ import { beginHandOver } from './hand-over.ts'
 import type { MembershipOutcome, MembershipRequest } from './membership-request.ts'
 import type { MessageOf } from './message.ts'
 import { isQuorum } from './quorum.ts'
-import type { Following, Leading, Learner } from './roles.ts'
+import type { Following, Leading, Learner, OpenRequest } from './roles.ts'
 import {
   type Attendance,
   candidatesOf,
@@ -30,13 +31,6 @@ import {
   withVoters,
 } from './seats.ts'
 import type { Link, Zab } from './zab.ts'
-
-/** A request about the configuration that has no answer yet. */
-export interface OpenRequest {
-  readonly from: MemberId
-  readonly id: number
-  readonly request: MembershipRequest
-}
 
 /** When more than this wait, a requester is told to try again. */
 const requestsMax = 256

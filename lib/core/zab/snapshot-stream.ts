@@ -11,12 +11,15 @@
  * If the link breaks, a learner that returns in time says in ACKEPOCH which stream it was reading and how much it has. It is sent
  * the rest.
  */
+
 import { CoordError } from '../../base/errors.ts'
-import { ConfigurationHistory, type MemberId } from './configuration.ts'
+import type { MemberId } from './configuration.ts'
+import { ConfigurationHistory } from './configuration-history.ts'
 import { isAgreedOn, maySendState, noteReplaced } from './divergence.ts'
 import type { MessageOf, StreamId } from './message.ts'
-import { becomeLooking, type Following, type Leading, type Learner } from './roles.ts'
-import type { BuiltState, FrozenMachine, Installation, SnapshotHead } from './state-machine.ts'
+import { becomeLooking } from './role-changes.ts'
+import type { Following, Leading, Learner, SnapshotReader, SnapshotReception, SnapshotStream } from './roles.ts'
+import type { BuiltState } from './state-machine.ts'
 import type { Link, Zab } from './zab.ts'
 import type { Zxid } from './zxid.ts'
 
@@ -26,45 +29,6 @@ const windowChunks = 16
 /** How large the log behind a stream may grow, as a multiple of `tail.bytes` and at least. Beyond that, the learners begin again. */
 const heldTailFactor = 16
 const heldBytesMin = 0x100_0000
-
-/** A snapshot on its way out. */
-export interface SnapshotStream extends Omit<SnapshotHead, 'zxid'> {
-  readonly id: StreamId
-  /** The stream ends with this role. */
-  readonly leading: Leading
-  readonly state: FrozenMachine
-  /** The chunks that a learner may still need, and how many earlier ones were dropped. */
-  readonly chunks: MessageOf<'snapshotChunk'>[]
-  dropped: number
-  /** When the last chunk was read, and where the log ended then. */
-  readAt: number
-  logAt: Zxid
-  /** The voters were asked whether they agree with this state. */
-  hasAsked: boolean
-  readonly readers: Map<MemberId, Reader>
-}
-
-interface Reader {
-  sent: number
-  acked: number
-  /** When it last acknowledged a chunk. */
-  movedAt: number
-  /** It was told that this is all. */
-  isComplete: boolean
-}
-
-/** A snapshot on its way in. The old state stays in force until the last chunk is here. */
-export interface SnapshotReception extends SnapshotHead {
-  readonly leader: MemberId
-  readonly id: StreamId
-  readonly installation: Installation
-  /** How many records there are in all. */
-  readonly total: number
-  records: number
-  chunks: number
-  /** It replaces a diverged state, and not the log (divergence.ts). */
-  readonly isRepair: boolean
-}
 
 // The leader
 
@@ -212,7 +176,7 @@ function isReading({ state, repair }: Learner): boolean {
 function presentReaders({
   leading,
   readers,
-}: SnapshotStream): { readonly learner: Learner; readonly reader: Reader }[] {
+}: SnapshotStream): { readonly learner: Learner; readonly reader: SnapshotReader }[] {
   return [...readers].flatMap(([id, reader]) => {
     const learner = leading.learners.get(id)
     return learner !== undefined && isReading(learner) ? [{ learner, reader }] : []
@@ -266,7 +230,7 @@ function dropIdleReaders(zab: Zab, stream: SnapshotStream, leading: Leading): vo
 }
 
 /** Sends a learner its next chunk. Returns whether it has been sent all of them. */
-function sendNext(zab: Zab, stream: SnapshotStream, learner: Learner, reader: Reader): boolean {
+function sendNext(zab: Zab, stream: SnapshotStream, learner: Learner, reader: SnapshotReader): boolean {
   const chunk = stream.chunks[reader.sent - stream.dropped]
   if (chunk !== undefined) {
     zab.send(learner.member.id, chunk)
@@ -275,7 +239,7 @@ function sendNext(zab: Zab, stream: SnapshotStream, learner: Learner, reader: Re
   return stream.state.isDone && reader.sent >= produced(stream)
 }
 
-function sendEnd(zab: Zab, stream: SnapshotStream, learner: Learner, reader: Reader): void {
+function sendEnd(zab: Zab, stream: SnapshotStream, learner: Learner, reader: SnapshotReader): void {
   const entries = zab.log.entriesAfter(stream.state.zxid)
   const { records } = stream.state
   zab.send(learner.member.id, { type: 'snapshotEnd', chunks: produced(stream), records, entries })
@@ -284,7 +248,7 @@ function sendEnd(zab: Zab, stream: SnapshotStream, learner: Learner, reader: Rea
 }
 
 /** A learner that has not acknowledged everything may come back for the rest. */
-function endReading(stream: SnapshotStream, id: MemberId, { acked, isComplete }: Reader): void {
+function endReading(stream: SnapshotStream, id: MemberId, { acked, isComplete }: SnapshotReader): void {
   if (isComplete && acked === produced(stream)) stream.readers.delete(id)
 }
 

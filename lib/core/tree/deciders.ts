@@ -1,0 +1,15 @@
+import { Desks } from './desk/desks.ts'
+import { Limits } from './limits.ts'
+import type { SnapshotRecord } from './operation.ts'
+
+type DecisionSnapshotRecord = Extract<SnapshotRecord, { kind: 'decision' }>
+
+export type Deciders = { readonly limit: Limits; readonly jobs: Desks }
+
+export const newDeciders = (): Deciders => ({ limit: new Limits(), jobs: new Desks() })
+
+export function recordsOfDeciders(deciders: Deciders): DecisionSnapshotRecord[] {
+  return Object.values(deciders).flatMap((decider) =>
+    decider.records().map((record) => ({ kind: 'decision' as const, record })),
+  )
+}

@@ -1,0 +1,68 @@
+/**
+ * The changes between the roles (roles.ts). A change only sets the state and says what must be said. What follows is concluded in the
+ * same step, by the `progress` function of the phase.
+ */
+import type { MemberRecord } from './configuration.ts'
+import type { FoundingAttempt } from './roles.ts'
+import type { Zab } from './zab.ts'
+import { zxidZero } from './zxid.ts'
+
+export function becomeOutside(zab: Zab, attempt?: FoundingAttempt): void {
+  zab.role = { name: 'outside', attempt, isRestoring: false }
+}
+
+export function becomeLooking(zab: Zab, reason: string): void {
+  zab.role = { name: 'looking', settleAt: zab.now + zab.options.timing.electionSettleMs, reason }
+}
+
+export function becomeFollowing(zab: Zab, leader: MemberRecord): void {
+  const attempt = zab.nextAttempt()
+  zab.role = {
+    name: 'following',
+    leader,
+    attempt,
+    phase: 'discovery',
+    epoch: undefined,
+    acknowledged: false,
+    upToDateAt: undefined,
+    ackedThrough: zxidZero,
+    leaderAcked: zxidZero,
+    lastContact: zab.now,
+    lookedAroundAt: zab.now,
+    isLoading: false,
+    catchUp: { done: 0, total: 0 },
+    wantsSnapshot: false,
+  }
+  const { accepted, acceptedFrom } = zab.epochs
+  const { wish, features } = zab
+  zab.send(leader.id, { type: 'followerInfo', attempt, acceptedEpoch: accepted, acceptedFrom, wish, features })
+}
+
+export function becomeLeading(zab: Zab): void {
+  zab.role = {
+    name: 'leading',
+    phase: 'discovery',
+    epoch: undefined,
+    epochSince: zab.now,
+    epochPromised: false,
+    epochCurrent: false,
+    learners: new Map(),
+    quorumContact: zab.now,
+    pending: [],
+    announcedCommit: zab.announceable,
+    vouched: zxidZero,
+    round: 0,
+    confirmedRound: 0,
+    roundWanted: false,
+    nextPing: zab.now,
+    confirmations: [],
+    clockBase: { now: zab.now, clockMs: 0 },
+    probes: new Map(),
+    absentSince: new Map(),
+    requests: [],
+    handOver: undefined,
+    restsUntil: zab.now,
+    givenUpEpoch: undefined,
+    differenceSince: undefined,
+  }
+}
