@@ -7,7 +7,8 @@
  *     <root>/.rollout             the candidate, and its audience
  *
  * A publication is one transaction, so a reader sees all of its keys or none. It names the versions that it has read: of two publications
- * at the same time one comes first, and the other is computed again on top of it.
+ * at the same time one comes first, and the other is computed again on top of it. It also raises the version of `.history`, because a key
+ * that was removed and published again has the version that it had at first.
  */
 
 import type { MultiOperation } from '../api/call-options.ts'
@@ -180,12 +181,14 @@ export class Revisions {
     requireText('reason', reason)
     return inSomeSession(this.#context, async (session) => {
       for (;;) {
+        const version = (await session.exists(this.#history, { signal }))?.version ?? 0
         const { values, operations, ifHeld } = await prepare(session)
         await this.#ensureHistory(session, signal)
         const { before, writes } = await this.#writes(session, values, signal)
         const [create, ...purge] = await this.recording(session, before, options)
+        const count = { type: 'setData', path: this.#history, data: undefined, version } as const
         try {
-          const [created] = await session.multi([create, ...writes, ...operations, ...purge], { ifHeld, signal })
+          const [created] = await session.multi([create, ...writes, ...operations, ...purge, count], { ifHeld, signal })
           return numberOf((created as { readonly path: string }).path)
         } catch (error) {
           if (!isConflict(error)) throw error

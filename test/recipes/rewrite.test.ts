@@ -21,3 +21,18 @@ describe('a member that has not heard yet that a roll-out was cancelled, and ano
       assert.equal(cache.value, 'new')
     })
 })
+
+describe('a member that has not heard yet that a key was removed, and published again', () => {
+  it('records the new value, to which a rollback returns', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
+    const [late, other] = await lateFollower(ensemble)
+    await using behind = await ensemble.until(late.treeCache('/config'))
+    await using cache = await ensemble.until(other.treeCache('/config'))
+    await ensemble.until(behind.publish({ pool: 'removed' }))
+    await ensemble.until(cache.publish({ pool: undefined }))
+    const revision = await ensemble.until(cache.publish({ pool: 'new' }))
+    await ensemble.until(behind.publish({ pool: 'late' }))
+    await ensemble.until(cache.rollback(revision))
+    assert.equal(cache.get('pool'), 'new')
+  })
+})
