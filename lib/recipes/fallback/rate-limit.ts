@@ -10,6 +10,7 @@ import { pause } from '../../base/pause.ts'
 import {
   deleteIfThere,
   type HandleOptions,
+  ignoring,
   inSomeSession,
   isOutage,
   isOver,
@@ -20,8 +21,8 @@ import {
 } from '../context.ts'
 import { createIn } from '../folders.ts'
 import type { RateLimitAnswer } from '../limit-calls.ts'
-import { isConflict } from '../line.ts'
 import { absolutePath, below, encodedName, nameOf, nodeName, parentOf } from '../paths.ts'
+import { replaceData, replaceNode } from '../rewrite.ts'
 import { backOff, Limiter, throwIfAborted, untilAborted } from '../waiting.ts'
 import {
   countingAt,
@@ -263,27 +264,18 @@ class Key {
     found: Awaited<ReturnType<typeof readNode>>,
   ): Promise<Stat | undefined> {
     const path = this.#path
-    const create = { mode: 'persistent-ttl', ttlMs: perMs + keptMsMore } as const
-    try {
-      if (found === undefined)
-        return (await createIn(this.#context, session, parentOf(path), nameOf(path), data, create)).stat
-      const { version, czxid } = found.stat
-      const options = { ifHeld: { path, token: czxid } }
-      if (periodIn(found.data) >= perMs)
-        return (await session.multi([{ type: 'setData', path, data, version }], options))[0].stat
-      // The node would not outlive this longer period.
-      const [, created] = await session.multi(
-        [
-          { type: 'delete', path, version },
-          { type: 'create', path, data, ...create },
-        ],
-        options,
-      )
-      return created.stat
-    } catch (error) {
-      if (isConflict(error)) return undefined
-      throw error
+    const ttlMs = perMs + keptMsMore
+    if (found === undefined) {
+      const created = createIn(this.#context, session, parentOf(path), nameOf(path), data, {
+        mode: 'persistent-ttl',
+        ttlMs,
+      })
+      return (await created.catch(ignoring('COORD_NODE_EXISTS')))?.stat
     }
+    // With a longer period, the node would not outlive it.
+    return periodIn(found.data) >= perMs
+      ? replaceData(session, path, found.stat, data)
+      : replaceNode(session, path, found.stat, data, ttlMs)
   }
 }
 
