@@ -162,11 +162,7 @@ async function moveTwice(fleet: Fleet, { process, asked: own }: RemoteProcess<st
   network.heal()
   network.block(own.name, process.name)
   await fleet.advance(random.between(20, 300))
-  for (const { name } of fleet.machines) {
-    if (name === next.name) continue
-    network.block(name, next.name)
-    network.block(next.name, name)
-  }
+  fleet.separate(next)
   network.block(process.name, own.name)
   network.reset(process, own.process)
   await fleet.advance(random.between(100, sessionTimeoutMs))

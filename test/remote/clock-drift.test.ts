@@ -18,7 +18,7 @@ describe('a lock of a holder that is cut off', function () {
     let worst = 0
     for (let seed = 1; seed <= seeds; seed += 1) {
       await using fleet = await Fleet.start({ seed, clockDrift: 0.001, join: { sessionTimeoutMs } })
-      const { machines, world } = fleet
+      const { machines } = fleet
       const leader = machines.find(({ coord }) => coord?.member.role === 'leader')
       const [one, other] = machines.filter((machine) => machine !== leader)
       assert.ok(leader?.coord && one?.coord && other?.coord)
@@ -47,11 +47,7 @@ describe('a lock of a holder that is cut off', function () {
       })
       await fleet.advance(1000)
       isAboutToBreak = isRemote
-      if (!isRemote)
-        for (const { name } of [leader, other]) {
-          world.network.block(one.name, name)
-          world.network.block(name, one.name)
-        }
+      if (!isRemote) fleet.separate(one)
       // Frames leave all the time, until none arrives any more.
       while (isAboutToBreak) {
         void holder.exists('/').catch(() => {})

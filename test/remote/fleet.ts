@@ -1,4 +1,5 @@
 /** Remote clients of a virtual ensemble: each is a separate process, which dials the members in turn. */
+import assert from 'node:assert/strict'
 import type { JoinOptions } from '../../lib/api/join-options.ts'
 import { codecOf, type ValueCodec, type ValueEncoding } from '../../lib/api/values.ts'
 import { Client, RenewingSession } from '../../lib/coord/client.ts'
@@ -15,6 +16,8 @@ import { Random } from '../../lib/testing/random.ts'
 import { type Machine, World } from '../../lib/testing/world.ts'
 
 const limits = { frameBytesMax: 16 * 1024 * 1024, dialTimeoutMs: 5000 }
+
+type Named = { readonly name: string }
 
 export interface FleetOptions {
   readonly members?: number
@@ -170,6 +173,16 @@ export class Fleet implements AsyncDisposable {
     return process
   }
 
+  /** The first one: for tests with one member. */
+  get machine(): Machine {
+    return this.machines[0] as Machine
+  }
+
+  /** A member that serves a client, and is not `other`. */
+  serving(other?: Machine): Machine {
+    return this.machines.find((one) => one !== other && this.hosts.get(one)?.sessionCount) ?? assert.fail('none serves')
+  }
+
   crash(machine: Machine): void {
     this.world.crash(machine)
   }
@@ -200,12 +213,18 @@ export class Fleet implements AsyncDisposable {
     return new Promise((resolve) => this.world.scheduler.schedule(ms, resolve))
   }
 
-  /** Cuts the client off from all members, until the network heals. */
-  isolate({ process }: { readonly process: VirtualProcess }): void {
-    for (const { name } of this.machines) {
-      this.world.network.block(name, process.name)
-      this.world.network.block(process.name, name)
+  /** Blocks both directions between one and all others, until the network heals. No connection ends. */
+  separate(one: Named, others: readonly Named[] = this.machines): void {
+    for (const { name } of others) {
+      if (name === one.name) continue
+      this.world.network.block(name, one.name)
+      this.world.network.block(one.name, name)
     }
+  }
+
+  /** Cuts the client off from all members. */
+  isolate({ process }: { readonly process: VirtualProcess }): void {
+    this.separate(process)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

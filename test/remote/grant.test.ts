@@ -31,11 +31,9 @@ async function greeted(ensemble: Ensemble): Promise<HandClient> {
 async function outcomes(ensemble: Ensemble, operations: readonly object[]): Promise<string[]> {
   const client = await greeted(ensemble)
   const ids = operations.map((operation, index) => client.call({ kind: 'write', operation, cxid: index + 1 }))
-  while (client.resultOf(ids.at(-1) ?? 0) === undefined) await ensemble.advance(1)
-  return ids.map((id) => {
-    const result = client.resultOf(id)
-    return result?.type === 'error' ? result.code : `${result?.type}`
-  })
+  const found: string[] = []
+  for (const id of ids) found.push(await client.outcomeOf(id, ensemble))
+  return found
 }
 
 describe('a client that is confined to a part of the tree', () => {
@@ -90,8 +88,7 @@ describe('a client that is confined to a part of the tree', () => {
     const open = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
     for (const cxid of [1, 2]) {
       const id = client.call({ kind: 'write', cxid, operation: create(`${grant.root}/x`, { parents: true, acl }) })
-      while (client.resultOf(id) === undefined) await ensemble.advance(1)
-      assert.equal(client.resultOf(id)?.type, 'create')
+      assert.equal(await client.outcomeOf(id, ensemble), 'create')
       for (const path of ['/tenants', grant.root]) assert.deepEqual((await coord.getAcl(path)).acl, open)
       await coord.delete('/tenants', { recursive: true })
     }
@@ -109,9 +106,7 @@ describe('a client that is confined to a part of the tree', () => {
       const deleted = coord.delete('/tenants', { recursive: true })
       const id = client.call({ kind: 'write', cxid: 1, operation })
       await ensemble.until(deleted)
-      while (client.resultOf(id) === undefined) await ensemble.advance(1)
-      const result = client.resultOf(id)
-      assert.equal(result?.type === 'error' && result.code, 'COORD_NO_NODE', name)
+      assert.equal(await client.outcomeOf(id, ensemble), 'COORD_NO_NODE', name)
       assert.equal(await coord.exists('/tenants'), undefined, name)
       client.leave()
     }

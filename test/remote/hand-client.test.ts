@@ -17,16 +17,8 @@ import { HandClient } from './hand-client.ts'
 
 const grant = { root: '', access: 'write', identities: [], address: '192.0.2.7' } as const
 
-/** The outcome of a call: the type of its result, or the code of its error. */
-async function outcome(ensemble: Ensemble, client: HandClient, call: object): Promise<string> {
-  const id = client.call(call)
-  for (;;) {
-    const result = client.resultOf(id)
-    if (result !== undefined) return result.type === 'error' ? result.code : result.type
-    assert.equal(client.ended, undefined)
-    await ensemble.advance(1)
-  }
-}
+const outcome = (ensemble: Ensemble, client: HandClient, call: object): Promise<string> =>
+  client.outcomeOf(client.call(call), ensemble)
 
 async function greeted(ensemble: Ensemble, opening?: object): Promise<HandClient> {
   const client = new HandClient(ensemble.coord, grant)

@@ -1,4 +1,5 @@
 /** A client that speaks the protocol by hand, and may break each of its rules. Its connection is in memory. */
+import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/coord/coord.ts'
 import type { CallResult } from '../../lib/ports/session-link.ts'
 import type { Connection, ConnectionHandlers } from '../../lib/ports/transport.ts'
@@ -76,6 +77,16 @@ export class HandClient {
   resultOf(id: number): CallResult | undefined {
     const reply = this.#items.find((item) => item.kind === 'reply' && item.id === id)
     return reply?.kind === 'reply' ? reply.result : undefined
+  }
+
+  /** Lets time pass until a call has its result: the type of that, or the code of its error. */
+  async outcomeOf(id: number, time: { advance(ms: number): Promise<void> }): Promise<string> {
+    for (;;) {
+      const result = this.resultOf(id)
+      if (result !== undefined) return result.type === 'error' ? result.code : result.type
+      assert.equal(this.ended, undefined)
+      await time.advance(1)
+    }
   }
 
   get #items(): ItemFrame['items'] {

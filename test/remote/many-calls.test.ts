@@ -11,6 +11,7 @@ import { portChannel } from '../../lib/remote/port-channel.ts'
 import { RemoteDoor } from '../../lib/remote/remote-door.ts'
 import { RemoteHost } from '../../lib/remote/remote-host.ts'
 import { SystemEntropy } from '../../lib/runtime/machine/system-entropy.ts'
+import { instead } from '../instead.ts'
 
 const count = 10_000
 
@@ -37,18 +38,14 @@ describe('thousands of calls at once to a member elsewhere', () => {
     await using coord = await joinEnsemble({ requestTimeoutMs: 100_000 })
     const { hosting } = coord
     const [sent, answered] = [new PerTurn(), new PerTurn()]
-    const counted = (channel: Channel, counts: PerTurn): Channel => ({
-      get bufferedBytes() {
-        return channel.bufferedBytes
-      },
-      open: (handlers) => channel.open(handlers),
-      close: (reason) => channel.close(reason),
-      send: (message) => {
-        const { calls, items } = message as { readonly calls?: unknown[]; readonly items?: unknown[] }
-        counts.add((calls ?? items ?? []).length)
-        channel.send(message)
-      },
-    })
+    const counted = (channel: Channel, counts: PerTurn): Channel =>
+      instead(channel, {
+        send: (message) => {
+          const { calls, items } = message as { readonly calls?: unknown[]; readonly items?: unknown[] }
+          counts.add((calls ?? items ?? []).length)
+          channel.send(message)
+        },
+      })
     const host = new RemoteHost(hosting)
     const entropy = new SystemEntropy()
     const dial = async (): Promise<Channel> => {

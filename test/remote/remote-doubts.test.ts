@@ -7,6 +7,7 @@ import { RemoteDoor } from '../../lib/remote/remote-door.ts'
 import { VirtualProcess } from '../../lib/testing/process.ts'
 import { Random } from '../../lib/testing/random.ts'
 import type { Machine } from '../../lib/testing/world.ts'
+import { codeOf } from '../outcomes.ts'
 import { Fleet } from './fleet.ts'
 
 const delayMs = { min: 5, max: 5 }
@@ -14,37 +15,30 @@ const delayMs = { min: 5, max: 5 }
 describe('a remote session whose answers are lost', () => {
   it('takes no answer of a link that it had before for that of another call', async () => {
     await using fleet = await Fleet.start({ members: 3, delayMs })
-    const { world, machines, hosts } = fleet
+    const { world, machines } = fleet
     const { network } = world
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
-    const hostOf = (other?: Machine): Machine =>
-      machines.find((one) => one !== other && (hosts.get(one)?.sessionCount ?? 0) > 0) as Machine
-    const both = (a: string, b: string, how: 'block' | 'unblock'): void => {
-      network[how](a, b)
-      network[how](b, a)
-    }
     await fleet.until(client.create('/n'))
-    const first = hostOf()
+    const first = fleet.serving()
     for (const name of ['a0', 'a1', 'a2']) await fleet.until(client.create(`/n/${name}`))
     // This answer is lost with the channel, and the member is cut off from all.
     network.block(first.name, me.name)
     const x = client.create('/n/x')
     await fleet.advance(60)
-    for (const machine of machines) {
-      if (machine === first) continue
-      both(first.name, machine.name, 'block')
-      network.reset(first.process, machine.process)
-    }
+    const others = machines.filter((machine) => machine !== first)
+    fleet.separate(first)
+    for (const { process } of others) network.reset(first.process, process)
     network.block(me.name, first.name)
     network.reset(me, first.process)
     assert.equal(await fleet.until(x), '/n/x')
     for (const name of ['b0', 'b1', 'b2']) await fleet.until(client.create(`/n/${name}`))
     // The client reaches no other member, and finds the first one again, which has missed all changes since.
-    for (const machine of machines) if (machine !== first) both(me.name, machine.name, 'block')
+    fleet.separate(me, others)
     const y = client.create('/n/y').catch(({ code }) => code as string)
     await fleet.advance(10)
     for (const machine of machines) network.reset(me, machine.process)
-    both(me.name, first.name, 'unblock')
+    network.unblock(me.name, first.name)
+    network.unblock(first.name, me.name)
     assert.equal(await fleet.until(y), 'COORD_CONNECTION_LOSS')
     network.heal()
   })
@@ -61,13 +55,10 @@ describe('a remote session whose answers are lost', () => {
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.addAuth('slow', 'x'))
     await fleet.until(client.create('/n'))
-    const first = fleet.machines.find((one) => (fleet.hosts.get(one)?.sessionCount ?? 0) > 0) as Machine
+    const first = fleet.serving()
     const { id } = client.session
     network.block(first.name, me.name)
-    const code = client.create('/n/x').then(
-      () => 'created',
-      (error: { readonly code: string }) => error.code,
-    )
+    const code = codeOf(client.create('/n/x'))
     await fleet.advance(60)
     isSlow = true
     network.block(me.name, first.name)

@@ -1,18 +1,17 @@
 /** A remote session that changes its member two or three times in quick succession, while answers are lost. */
 import assert from 'node:assert/strict'
 import type { Machine } from '../../lib/testing/world.ts'
+import { testWith } from '../with-fixture.ts'
 import { Fleet } from './fleet.ts'
 
-const memberOf = (fleet: Fleet, not?: Machine): Machine | undefined =>
-  fleet.machines.find((one) => one !== not && (fleet.hosts.get(one)?.sessionCount ?? 0) > 0)
+const test = testWith(() => Fleet.start({ delayMs: { min: 5, max: 5 } }))
 
 describe('a remote session that moves again', () => {
-  it('gets all answers that were lost with its member', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 5, max: 5 } })
+  test('gets all answers that were lost with its member', async (fleet) => {
     const { network } = fleet.world
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.create('/n'))
-    const first = memberOf(fleet) as Machine
+    const first = fleet.serving()
     network.block(first.name, me.name)
     const writes = [client.create('/n/x')]
     await fleet.advance(60)
@@ -26,8 +25,7 @@ describe('a remote session that moves again', () => {
     assert.deepEqual(await fleet.until(Promise.all(writes), 9000), ['/n/x', '/n/y', '/n/z'])
   })
 
-  it('gets the answers that its next member could not send either', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 5, max: 5 } })
+  test('gets the answers that its next member could not send either', async (fleet) => {
     const { network } = fleet.world
     const one = fleet.connect<string>({ valueEncoding: 'utf8' })
     for (const path of ['/n', '/n/1', '/n/2', '/n/3']) await fleet.until(one.client.create(path))
@@ -41,8 +39,7 @@ describe('a remote session that moves again', () => {
     assert.deepEqual(await fleet.until(Promise.all(lost), 2000), ['/n/x', '/n/y'])
   })
 
-  it('repeats no write that may have been applied, if another owner has numbered the earlier ones', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 5, max: 5 } })
+  test('repeats no write that may have been applied, if another owner has numbered the earlier ones', async (fleet) => {
     const before = fleet.connect()
     await fleet.until(before.client.create('/n'))
     const { id, password } = before.client.session
@@ -60,8 +57,7 @@ describe('a remote session that moves again', () => {
     assert.equal((await fleet.until(session.getChildren('/n'))).children.length, 1)
   })
 
-  it('goes on behind a write that was given up on its way', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 5, max: 5 } })
+  test('goes on behind a write that was given up on its way', async (fleet) => {
     const one = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(one.client.create('/n'))
     fleet.world.network.block(one.process.name, one.asked.name)
@@ -95,15 +91,11 @@ describe('a remote session that moves again', () => {
     const me = fleet.connect({ sessionTimeoutMs: 30_000 })
     const lock = await fleet.until(me.client.lock('/lock'))
     const { id } = me.client.session
-    const at = machines.indexOf(memberOf(fleet) as Machine)
-    const [first, next, last] = [0, 1, 2].map((step) => machines[(at + step) % 3]) as [Machine, Machine, Machine]
-    const both = (one: string, other: string): void => {
-      world.network.block(one, other)
-      world.network.block(other, one)
-    }
-    for (const other of [first, last]) both(next.name, other.name)
+    const at = machines.indexOf(fleet.serving())
+    const [first, next] = [0, 1].map((step) => machines[(at + step) % 3]) as [Machine, Machine]
+    fleet.separate(next)
     await fleet.advance(5000)
-    both(me.process.name, first.name)
+    fleet.separate(me.process, [first])
     world.network.reset(me.process, first.process)
     // It asks the second member for its session, and goes on at the third one.
     await fleet.advance(12_000)
@@ -123,16 +115,16 @@ describe('a remote session that moves again', () => {
       await fleet.until(me.client.create('/a', 'one'))
       const events: string[] = []
       await fleet.until(me.client.getData('/a', { watch: ({ type }) => events.push(type) }))
-      const first = memberOf(fleet) as Machine
+      const first = fleet.serving()
       fleet.isolate(me)
       const writer = fleet.machines.find((one) => one !== first)
       await fleet.until(writer?.coord?.setData('/a', new Uint8Array(1)) as Promise<unknown>)
       fleet.crash(first)
       fleet.world.network.heal()
       fleet.cut(me)
-      while (memberOf(fleet, first) === undefined) await fleet.advance(1)
+      while (![...fleet.hosts].some(([one, host]) => one !== first && host.sessionCount > 0)) await fleet.advance(1)
       await fleet.advance(ms)
-      fleet.crash(memberOf(fleet, first) as Machine)
+      fleet.crash(fleet.serving(first))
       await fleet.advance(7000)
       await fleet.until(me.client.sync())
       assert.deepEqual(events, ['changed'], `the second member died after ${ms} ms`)

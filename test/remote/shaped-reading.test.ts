@@ -3,11 +3,6 @@ import { clientMessage, isCallFrame, isHello } from '../../lib/remote/client-mes
 import { decodeAs as decodeAsInSteps } from '../../lib/remote/shaped-reading.ts'
 import { encodeValue } from '../../lib/remote/value-bytes.ts'
 
-function decodeAs(...given: Parameters<typeof decodeAsInSteps>): unknown {
-  const work = decodeAsInSteps(...given)
-  for (let step = work.next(); ; step = work.next()) if (step.done === true) return step.value
-}
-
 const frame = (calls: unknown, rest: object = {}) => ({ kind: 'calls', calls, received: 3, sentAt: 1.5, ...rest })
 const write = { kind: 'write', id: 1, cxid: 1 }
 const operations = Array.from({ length: 3_000 }, (_, index) => ({
@@ -43,10 +38,9 @@ function zeros(count: number): Buffer {
 }
 
 describe('a message that is read by its shape', () => {
-  it('is what was sent, at once and in steps', () => {
+  it('is what was sent, and is read in steps', () => {
     for (const message of frames) {
       const bytes = encodeValue(message)
-      assert.deepStrictEqual(decodeAs(bytes, clientMessage), message)
       assert.deepStrictEqual(inSteps(bytes).value, message)
       assert.ok(isCallFrame(message))
     }
@@ -57,12 +51,12 @@ describe('a message that is read by its shape', () => {
     const deep = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
     const strange = { later: [{ a: [1n, deep] }, null], ['x'.repeat(100)]: 1, constructor: 2, ü: 3 }
     const call = { ...strange, ...write, operation: { ...strange, type: 'delete', path: '/', version: -1 } }
-    const found = decodeAs(encodeValue({ ...strange, ...frame([call]) }), clientMessage)
+    const found = inSteps(encodeValue({ ...strange, ...frame([call]) })).value
     assert.deepStrictEqual(found, frame([{ ...write, operation: { type: 'delete', path: '/', version: -1 } }]))
     const link = 'ab'.repeat(16)
     const opening = { timeoutMs: 1, requestTimeoutMs: 1 }
     const hello = { kind: 'hello', version: 1, link, nextLink: link, opening, received: 0, sentAt: 1 }
-    const read = decodeAs(encodeValue({ ...hello, opening: { ...opening, superDigest: 'x' } }), clientMessage)
+    const read = inSteps(encodeValue({ ...hello, opening: { ...opening, superDigest: 'x' } })).value
     assert.deepStrictEqual(read, hello)
     assert.ok(isHello(read))
   })
@@ -100,7 +94,7 @@ describe('a message that is read by its shape', () => {
     for (const bytes of bad)
       assert.throws(
         () => {
-          const value = decodeAs(bytes, clientMessage)
+          const value = inSteps(bytes).value
           if (isCallFrame(value) || isHello(value)) return
           throw Object.assign(new Error('refused by the shape'), { code: 'COORD_PROTOCOL' })
         },

@@ -5,18 +5,6 @@ import { Fleet, type RemoteProcess } from './fleet.ts'
 
 const delayMs = { min: 1, max: 5 }
 
-const memberOf = (fleet: Fleet, other?: Machine): Machine =>
-  fleet.machines.find((one) => one !== other && (fleet.hosts.get(one)?.sessionCount ?? 0) > 0) as Machine
-
-/** Both directions, without an end of the connections. */
-function block({ world }: Fleet, one: { readonly name: string }, others: readonly { readonly name: string }[]): void {
-  for (const { name } of others) {
-    if (name === one.name) continue
-    world.network.block(name, one.name)
-    world.network.block(one.name, name)
-  }
-}
-
 describe('a silence of seven tenths of the timeout', () => {
   for (const sessionTimeoutMs of [2000, 10_000, 600_000]) {
     const silentMs = 0.7 * sessionTimeoutMs
@@ -26,7 +14,7 @@ describe('a silence of seven tenths of the timeout', () => {
         await fleet.advance(silentMs)
       },
       'the member stands still': async (fleet) => {
-        memberOf(fleet).process.pause(silentMs)
+        fleet.serving().process.pause(silentMs)
         await fleet.advance(silentMs)
       },
       'nothing arrives': async (fleet, client) => {
@@ -84,7 +72,7 @@ describe('a connection of a client', () => {
       const { client, process } = fleet.connect<string>({ valueEncoding: 'utf8', sessionTimeoutMs })
       await fleet.until(client.create('/price', 'one'))
       const { id } = client.session
-      block(fleet, process, [memberOf(fleet)])
+      fleet.separate(process, [fleet.serving()])
       const since = fleet.now
       const written = client.setData('/price', 'two')
       assert.equal((await fleet.until(client.getData('/price'))).data, 'two')
@@ -120,9 +108,9 @@ describe('a client whose next member has no quorum', () => {
       else longest = Math.max(longest, fleet.now - suspendedAt)
     })
     for (let round = 0; round < 3; round += 1) {
-      const own = memberOf(fleet)
+      const own = fleet.serving()
       const next = fleet.machines[(fleet.machines.indexOf(own) + 1) % 5] as Machine
-      block(fleet, next, fleet.machines)
+      fleet.separate(next)
       await fleet.advance(5000)
       fleet.crash(own)
       await fleet.advance(8000)

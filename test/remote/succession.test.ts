@@ -22,6 +22,12 @@ async function restarted(fleet: Fleet): Promise<Coord<unknown>> {
   return coord as Coord<unknown>
 }
 
+/** Two clients, of which the first holds the lock. */
+async function locked(fleet: Fleet) {
+  const [first, second] = [fleet.connect(options), fleet.connect(options)]
+  return { first, second, lock: await fleet.until(first.client.lock('/x')) }
+}
+
 /** The next one gets the lock, and the first one knows that it has lost it. */
 async function passes(fleet: Fleet, lock: Lock, next: { lock(path: string): Promise<Lock> }): Promise<number> {
   const begun = fleet.now
@@ -33,8 +39,9 @@ async function passes(fleet: Fleet, lock: Lock, next: { lock(path: string): Prom
 const at = (name: string): Place => ({ name, isOpen: () => true })
 
 /** From now on, the member counts as one at another address. */
-function moveAddress(machine: Machine): void {
-  machine.place = [at('another')]
+function restartedElsewhere(fleet: Fleet): Promise<Coord<unknown>> {
+  fleet.machine.place = [at('another')]
+  return restarted(fleet)
 }
 
 const test = testWith(() => Fleet.start({ members: 1, join: options }))
@@ -59,9 +66,7 @@ describe('a member that begins with another state', () => {
       registers.begin()
       for (const register of registers.find()) register.remove()
     }
-    for (const machine of fleet.machines) fleet.crash(machine)
-    const [first] = await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
-    await passes(fleet, lock, first as Coord<unknown>)
+    await passes(fleet, lock, await restarted(fleet))
   })
 
   it('waits for a worker that has died as long as its writes may still arrive elsewhere', async () => {
@@ -101,8 +106,7 @@ describe('a member that begins with another state', () => {
   })
 
   test('waits for a client that stands still', async (fleet) => {
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
+    const { first, second, lock } = await locked(fleet)
     first.process.pause(timeoutMs * 0.7)
     await restarted(fleet)
     await passes(fleet, lock, second.client)
@@ -134,7 +138,7 @@ describe('a member that begins with another state', () => {
       for (; ; await fleet.sleep(3)) await client.setData('/x', undefined)
     }
     write().catch(() => {})
-    const [{ registers }] = fleet.machines as [Machine]
+    const { registers } = fleet.machine
     // From now on, that of the member is found.
     registers.begin()
     do {
@@ -146,17 +150,13 @@ describe('a member that begins with another state', () => {
   })
 
   test('waits for the clients of each of its servers, also when it has another address and begins them in another order', async (fleet) => {
-    const [machine] = fleet.machines as [Machine]
     const serveAt = (...places: string[]): void => {
-      for (const name of places) machine.coord?.hosting.serveAt(at(name))
+      for (const name of places) fleet.machine.coord?.hosting.serveAt(at(name))
     }
     serveAt('port 1', 'port 2')
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
+    const { first, second, lock } = await locked(fleet)
     first.process.pause(timeoutMs * 0.7)
-    moveAddress(machine)
-    fleet.crash(machine)
-    await fleet.until(fleet.startMember(machine))
+    await restartedElsewhere(fleet)
     serveAt('port 3', 'port 2')
     await passes(fleet, lock, second.client)
   })
@@ -171,13 +171,11 @@ describe('a member that begins with another state', () => {
     const of = (name: string | undefined): string =>
       name === undefined ? 'a member of its own' : `the member in ${name}`
     test(`waits for the clients of a server when it begins at ${of(to)} after ${of(from)}`, async (fleet) => {
-      const [machine] = fleet.machines as [Machine]
-      machine.place = shared(from)
+      fleet.machine.place = shared(from)
       ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
-      const [first, second] = [fleet.connect(options), fleet.connect(options)]
-      const lock = await fleet.until(first.client.lock('/x'))
+      const { first, second, lock } = await locked(fleet)
       first.process.pause(timeoutMs * 0.7)
-      machine.place = shared(to)
+      fleet.machine.place = shared(to)
       ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
       await passes(fleet, lock, second.client)
     })
@@ -185,8 +183,7 @@ describe('a member that begins with another state', () => {
 
   it('continues the state for the clients of a server also if it was killed before the server began', async () => {
     await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
-    const [machine] = fleet.machines as [Machine]
-    machine.place = shared('/one')
+    fleet.machine.place = shared('/one')
     ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
     const lock = await fleet.until(fleet.connect(options).client.lock('/x'))
     await restarted(fleet)
@@ -200,34 +197,29 @@ describe('a member that begins with another state', () => {
 
   it('does not take a backup for the state of a server that begins later, though much was written since', async () => {
     await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
-    const [machine] = fleet.machines as [Machine]
-    machine.place = shared('/one')
+    fleet.machine.place = shared('/one')
     ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
     await fleet.until(first.client.create('/a'))
-    const backup = machine.disk.image()
+    const backup = fleet.machine.disk.image()
     const lock = await fleet.until(first.client.lock('/x'))
     first.process.pause(timeoutMs * 0.7)
-    fleet.crash(machine)
-    machine.disk.restore(backup)
-    machine.place = shared('/two')
-    await fleet.until(fleet.startMember(machine))
+    fleet.crash(fleet.machine)
+    fleet.machine.disk.restore(backup)
+    fleet.machine.place = shared('/two')
+    await fleet.until(fleet.startMember(fleet.machine))
     await fleet.until(second.client.create('/b'))
     ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
     await passes(fleet, lock, second.client)
   })
 
   test('waits for clients also at a place where it began to serve after they had their locks', async (fleet) => {
-    const [machine] = fleet.machines as [Machine]
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
-    machine.coord?.hosting.serveAt(at('port 2'))
+    const { first, second, lock } = await locked(fleet)
+    fleet.machine.coord?.hosting.serveAt(at('port 2'))
     await fleet.advance(100)
     first.process.pause(timeoutMs * 0.7)
-    moveAddress(machine)
-    fleet.crash(machine)
-    await fleet.until(fleet.startMember(machine))
-    machine.coord?.hosting.serveAt(at('port 2'))
+    await restartedElsewhere(fleet)
+    fleet.machine.coord?.hosting.serveAt(at('port 2'))
     await passes(fleet, lock, second.client)
   })
 
@@ -251,16 +243,14 @@ describe('a member that begins with another state', () => {
 
   it('is served at once where all holders know that they have lost their sessions', async () => {
     await using fleet = await Fleet.start({ members: 1, join: early })
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
+    const { second, lock } = await locked(fleet)
     await restarted(fleet)
     assert.ok((await passes(fleet, lock, second.client)) < timeoutMs / 2)
   })
 
   it('begins at once with all other founders where one of them has heard that', async () => {
     await using fleet = await Fleet.start({ members: 3, join: early })
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    await fleet.until(first.client.lock('/x'))
+    const { second } = await locked(fleet)
     await restarted(fleet)
     const begun = fleet.now
     await fleet.until(second.client.lock('/x'))
@@ -269,18 +259,15 @@ describe('a member that begins with another state', () => {
 
   it('does not take what it said for what a client has heard', async () => {
     await using fleet = await Fleet.start({ members: 1, join: early })
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
-    const [machine] = fleet.machines as [Machine]
-    fleet.world.network.delay(machine.name, first.process.name, { min: 1000, max: 1000 })
+    const { first, second, lock } = await locked(fleet)
+    fleet.world.network.delay(fleet.machine.name, first.process.name, { min: 1000, max: 1000 })
     await restarted(fleet)
     await passes(fleet, lock, second.client)
   })
 
   it('waits for its client also when another process comes with the session, with or without the password', async () => {
     await using fleet = await Fleet.start({ members: 1, join: early })
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const lock = await fleet.until(first.client.lock('/x'))
+    const { first, second, lock } = await locked(fleet)
     const { id, password } = first.client.session
     const owner = fleet.machines[0]?.member?.state.sessions.get(id as SessionId)?.owner?.id
     first.process.pause(timeoutMs * 0.7)
@@ -293,27 +280,23 @@ describe('a member that begins with another state', () => {
   it('has no lock that its client had when the backup was made, and has released since', async () => {
     for (const holdsMore of [false, true]) {
       await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
-      const [first, second] = [fleet.connect(options), fleet.connect(options)]
-      const [machine] = fleet.machines as [Machine]
-      const lock = await fleet.until(first.client.lock('/x'))
-      const backup = machine.disk.image()
+      const { first, second, lock } = await locked(fleet)
+      const backup = fleet.machine.disk.image()
       await fleet.until(lock.release())
       if (holdsMore) await fleet.until(first.client.lock('/y'))
       await fleet.advance(timeoutMs)
-      fleet.crash(machine)
-      machine.disk.restore(backup)
-      await fleet.until(fleet.startMember(machine))
+      fleet.crash(fleet.machine)
+      fleet.machine.disk.restore(backup)
+      await fleet.until(fleet.startMember(fleet.machine))
       await fleet.until(second.client.lock('/x', { timeoutMs: 4 * timeoutMs }))
     }
   })
 
   it('keeps the locks of its own clients while it waits for those of another process', async () => {
     await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
-    const [first, second] = [fleet.connect(options), fleet.connect(options)]
-    const [machine] = fleet.machines as [Machine]
-    const lock = await fleet.until(first.client.lock('/x'))
+    const { first, second, lock } = await locked(fleet)
     const holders = [{ session: '1', timeoutMs: 500 }]
-    machine.registers.begin().write({ places: ['port 2'], cluster: 'another', zxid: zxidZero, holders })
+    fleet.machine.registers.begin().write({ places: ['port 2'], cluster: 'another', zxid: zxidZero, holders })
     first.process.pause(timeoutMs * 0.7)
     ;(await restarted(fleet)).hosting.serveAt(at('port 2'))
     await fleet.advance(2 * timeoutMs)
@@ -323,7 +306,7 @@ describe('a member that begins with another state', () => {
 
   it('waits for all who held something by the process before when that ended', async () => {
     await using fleet = await Fleet.start({ members: 1, join: early })
-    const [{ registers }] = fleet.machines as [Machine]
+    const { registers } = fleet.machine
     const before = registers.begin()
     const hold = (session: string): void =>
       before.write({ places: ['port 1'], cluster: 'another', zxid: zxidZero, holders: [{ session, timeoutMs }] })
@@ -349,13 +332,12 @@ describe('a member that begins with another state', () => {
     await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
     await fleet.until(first.client.create('/a'))
-    const [machine] = fleet.machines as [Machine]
-    const backup = machine.disk.image()
+    const backup = fleet.machine.disk.image()
     const lock = await fleet.until(first.client.lock('/x'))
     first.process.pause(timeoutMs * 0.7)
-    fleet.crash(machine)
-    machine.disk.restore(backup)
-    void fleet.startMember(machine)
+    fleet.crash(fleet.machine)
+    fleet.machine.disk.restore(backup)
+    void fleet.startMember(fleet.machine)
     await fleet.advance(200)
     await restarted(fleet)
     await passes(fleet, lock, second.client)

@@ -102,11 +102,7 @@ export async function runRemoteSeed(seed: number, factories: readonly WorkloadFa
         machine.process.pause(random.between(100, sessionTimeoutMs))
         break
       case 'cut a member off':
-        for (const { name } of fleet.machines) {
-          if (name === machine.name) continue
-          network.block(name, machine.name)
-          network.block(machine.name, name)
-        }
+        fleet.separate(machine)
         break
       default:
         // One at a time: members in memory must regain their seats in between.
