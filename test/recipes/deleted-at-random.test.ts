@@ -9,6 +9,7 @@ import type { Held, Lock } from '../../lib/recipes/index.ts'
 import type { SubmittedTask } from '../../lib/recipes/workers.ts'
 import { Random } from '../../lib/testing/random.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { aborted, pathsBelow } from './fixture.ts'
 import { isExpected } from './swarm/workload.ts'
 
 const seeds = Number(process.env['SEEDS'] ?? 2)
@@ -29,7 +30,7 @@ describe('what is held, while nodes are deleted at random', () => {
         while (!signal.aborted) {
           const held = await take()
           handles.push({ path, held })
-          await Promise.race([ensemble.sleep(random.between(100, 3000)), ended(held.signal), ended(signal)])
+          await Promise.race([ensemble.sleep(random.between(100, 3000)), aborted(held.signal), aborted(signal)])
           await held.release()
         }
       }
@@ -85,10 +86,7 @@ const rotations = [
 
 /** What an operator deletes below `/jobs` and `/tasks`: the sign that somebody has an item or a task, or a whole folder. */
 async function deletionsOf(client: Client<string>, random: Random): Promise<readonly string[]> {
-  const childrenOf = async (path: string): Promise<readonly string[]> => {
-    const { children } = await client.getChildren(path).catch(() => ({ children: [] }))
-    return children.map((name) => `${path}/${name}`)
-  }
+  const childrenOf = (path: string) => pathsBelow(client, path)
   const claims = (await childrenOf('/jobs/taken')).map((path) => [path, `${path.replace('/taken/', '/items/')}/taken`])
   const assignments = (await Promise.all((await childrenOf('/tasks/inbox')).map(childrenOf))).flat()
   const folders = ['/jobs/taken', '/jobs/line', '/tasks/inbox', '/tasks/workers', '/tasks/masters']
@@ -151,7 +149,3 @@ describe('items and tasks, while nodes are deleted at random', () => {
     })
   }
 })
-
-function ended(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
-}

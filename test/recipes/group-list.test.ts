@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { GroupView } from '../../lib/recipes/group.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { onCall } from './fixture.ts'
 
 /** Notes each event with the members that the view had then. */
 function note(view: GroupView<string>): string[] {
@@ -22,13 +23,8 @@ describe('views of one group', () => {
     const group = a.group('/group')
     const crew = await ensemble.until(Promise.all(Array.from({ length: 100 }, () => group.join('x'))))
     await ensemble.advance(100)
-    const { session } = a
-    const readNow = session.readNow.bind(session)
     let reads = 0
-    session.readNow = (read) => {
-      reads += 1
-      return readNow(read)
-    }
+    onCall(a.session, 'readNow', () => (reads += 1))
     let told = 0
     for (const view of crew) view.on('updated', () => (told += 1))
     await ensemble.until(crew[7]?.update('y') as Promise<void>)

@@ -4,16 +4,14 @@ import type { Client } from '../../lib/coord/client.ts'
 import type { Job } from '../../lib/recipes/index.ts'
 import { Random } from '../../lib/testing/random.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { pathsBelow } from './fixture.ts'
 
 const seeds = 4
 const steps = 15
 
 /** Any node of jobs but the jobs themselves: deleting one of those cancels it. */
 async function deletionOf(client: Client<unknown>, random: Random): Promise<string | undefined> {
-  const childrenOf = async (path: string): Promise<readonly string[]> => {
-    const { children } = await client.getChildren(path).catch(() => ({ children: [] }))
-    return children.map((name) => `${path}/${name}`)
-  }
+  const childrenOf = (path: string) => pathsBelow(client, path)
   const inboxes = await childrenOf('/jobs/all/inbox')
   const assignments = (await Promise.all(inboxes.map(childrenOf))).flat()
   const runs = (await childrenOf('/jobs/all/items')).map((path) => `${path}/run`)

@@ -1,6 +1,7 @@
 /** What jobs cost where there are many. */
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../places/place.ts'
+import { onCall } from './fixture.ts'
 
 const count = 5000
 
@@ -12,16 +13,8 @@ describe('many jobs', () => {
     let done = 0
     let [reads, writes] = [0, 0]
     for (const { session } of coords) {
-      const readNow = session.readNow.bind(session)
-      session.readNow = (read) => {
-        reads += 1
-        return readNow(read)
-      }
-      const perform = session.perform.bind(session)
-      session.perform = ((...args: Parameters<typeof perform>) => {
-        writes += args[0].kind === 'write' ? 1 : 0
-        return perform(...args)
-      }) as typeof perform
+      onCall(session, 'readNow', () => (reads += 1))
+      onCall(session, 'perform', ({ kind }) => (writes += kind === 'write' ? 1 : 0))
     }
     const count = (): void => {
       done += 1
@@ -65,13 +58,8 @@ describe('many jobs', () => {
     await ensemble.until(jobs.submit(-1, { priority: -1 }))
     await ensemble.until(jobs.submit(-2, { priority: -1, id: 'urgent' }))
 
-    const { session } = coord
-    const readNow = session.readNow.bind(session)
     let reads = 0
-    session.readNow = (read) => {
-      if (read.type === 'getData') reads += 1
-      return readNow(read)
-    }
+    onCall(coord.session, 'readNow', ({ type }) => (reads += type === 'getData' ? 1 : 0))
     const started: number[] = []
     const readBefore: number[] = []
     const worker = await ensemble.until(

@@ -9,6 +9,7 @@ import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
 import { testWith } from '../with-fixture.ts'
+import { aborted, start } from './fixture.ts'
 
 const open = <const S extends number>(size: S, seed = 1) => createTestEnsemble({ size, seed, valueEncoding: 'json' })
 type Ensemble = Pick<TestEnsemble, 'until' | 'sleep' | 'now'>
@@ -72,8 +73,7 @@ describe('the id of a job', () => {
       run.retryInMs = Number.POSITIVE_INFINITY
       throw new Error('no such mailbox')
     }
-    const worker = await ensemble.until(a.jobs('mails').work(fail))
-    worker.on('failed', () => {})
+    await ensemble.until(start(a, fail))
     for (let night = 0; night < 2; night += 1)
       await rejectsWith(
         'COORD_JOB_FAILED',
@@ -203,20 +203,17 @@ describe('limits of jobs', () => {
   })
 
   test('of time make a run a failure', async (ensemble, [a]) => {
-    let aborted = 0
-    const slow = (_: unknown, { signal }: JobRun): Promise<void> =>
-      new Promise((resolve) =>
-        signal.addEventListener('abort', () => {
-          aborted += 1
-          resolve()
-        }),
-      )
+    let abortedRuns = 0
+    const slow = async (_: unknown, { signal }: JobRun): Promise<void> => {
+      await aborted(signal)
+      abortedRuns += 1
+    }
     const worker = await ensemble.until(a.jobs('mails').work(slow, { timeoutMs: 1_000, attempts: 2 }))
     const failures: string[] = []
     worker.on('failed', (error) => failures.push((error as { code: string }).code))
     const job = await submit(ensemble, a, 1)
     await assert.rejects(ensemble.until(job.result()), /longer than its limit of 1000 ms/)
-    assert.deepEqual([aborted, failures], [2, ['COORD_TIMEOUT', 'COORD_TIMEOUT']])
+    assert.deepEqual([abortedRuns, failures], [2, ['COORD_TIMEOUT', 'COORD_TIMEOUT']])
   })
 })
 

@@ -1,28 +1,24 @@
 /** Jobs while clocks jump, functions report all the time, workers come and go, and ids are used again. */
 import assert from 'node:assert/strict'
 import { type Coord, CoordError } from '../../lib/index.ts'
-import type { JobRun, JobWorkOptions, Worker } from '../../lib/recipes/index.ts'
+import type { JobRun } from '../../lib/recipes/index.ts'
+import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { warningsDuring } from '../uncaught.ts'
+import { testWith } from '../with-fixture.ts'
+import { start, type Work } from './fixture.ts'
 import { lateFollower } from './late-follower.ts'
 
 const open = <const S extends number>(size: S, networkDelayMs = 1) =>
   createTestEnsemble({ size, seed: 1, valueEncoding: 'json', networkDelayMs })
 
-type Work = (value: unknown, run: JobRun) => unknown
-
-/** A worker whose failures are expected. */
-async function start(coord: Coord<unknown>, fn: Work, options?: JobWorkOptions): Promise<Worker<unknown>> {
-  const worker = await coord.jobs('mails').work(fn, options)
-  return worker.on('failed', () => {})
-}
+const test = testWith(() => open(1), 'coords')
 
 describe('jobs in trouble', () => {
   it('wait as long as they should when the clock of the master or of the leader is set', async () => {
     for (const which of ['master', 'leader']) {
       await using ensemble = await open(3)
-      const leader = ensemble.coords.find(({ member }) => member.role === 'leader') as Coord<unknown>
-      const [master, other] = ensemble.coords.filter((coord) => coord !== leader) as [Coord<unknown>, Coord<unknown>]
+      const [leader, master, other] = leaderFirst(ensemble.coords)
       const runs = { jobs: 0, tasks: 0 }
       const fail = (kind: keyof typeof runs) => (): never => {
         runs[kind] += 1
@@ -70,8 +66,7 @@ describe('jobs in trouble', () => {
     const fail = (): never => {
       throw new Error('it failed')
     }
-    const worker = await ensemble.until(a.jobs('mails').work(fail, { attempts: 1 }))
-    worker.on('failed', () => {})
+    const worker = await ensemble.until(start(a, fail, { attempts: 1 }))
     const { id } = await ensemble.until(a.jobs('mails').submit('import'))
     await assert.rejects(ensemble.until(a.jobs('mails').job(id).result()))
     await ensemble.until(worker.close())
@@ -115,9 +110,7 @@ describe('jobs in trouble', () => {
     }
   })
 
-  it('have not failed if their worker could not read them at first', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('have not failed if their worker could not read them at first', async (ensemble, [a]) => {
     const { session } = a
     const getData = session.getData.bind(session)
     const unread = new Set<string>()
@@ -168,9 +161,7 @@ describe('jobs in trouble', () => {
     assert.equal(await result(b.jobs('mails').job('report')), 'last')
   })
 
-  it('run once though their result cannot be kept for so long', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('run once though their result cannot be kept for so long', async (ensemble, [a]) => {
     let runs = 0
     await ensemble.until(start(a, () => (runs += 1)))
     const mails = a.jobs('mails')
@@ -183,8 +174,7 @@ describe('jobs in trouble', () => {
     assert.equal(runs, 1)
   })
 
-  it('are not submitted once the signal has aborted, though hundreds are before them', async () => {
-    await using ensemble = await open(1)
+  test('are not submitted once the signal has aborted, though hundreds are before them', async (ensemble) => {
     const mails = ensemble.coords[0].jobs('mails')
     const before = Array.from({ length: 250 }, () => mails.submit(1))
     const aborting = new AbortController()
@@ -195,9 +185,7 @@ describe('jobs in trouble', () => {
     assert.equal((await ensemble.until(mails.counts())).waiting, 250)
   })
 
-  it('write nothing if all were aborted before their turn', async () => {
-    await using ensemble = await open(1)
-    const [coord] = ensemble.coords
+  test('write nothing if all were aborted before their turn', async (ensemble, [coord]) => {
     const aborting = new AbortController()
     const aborted = coord.jobs('mails').submit(1, { signal: aborting.signal })
     aborting.abort()
@@ -207,9 +195,7 @@ describe('jobs in trouble', () => {
     assert.equal((await ensemble.until(coord.jobs('mails').submit(2))).isNew, true)
   })
 
-  it('begin also if their worker was too slow to hear of them, and only once', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('begin also if their worker was too slow to hear of them, and only once', async (ensemble, [a]) => {
     const { session } = a
     const openStream = session.openStream.bind(session)
     let isSlow = false
@@ -247,9 +233,7 @@ describe('jobs in trouble', () => {
     assert.deepEqual(begun, ['long', 'missed', 'last'])
   })
 
-  it('run beside nodes of other programs', async () => {
-    await using ensemble = await open(1)
-    const [a] = ensemble.coords
+  test('run beside nodes of other programs', async (ensemble, [a]) => {
     const begun: unknown[] = []
     await ensemble.until(start(a, (value) => begun.push(value), { capacity: 5 }))
     const mails = a.jobs('mails')

@@ -1,27 +1,13 @@
 /** Jobs on a virtual ensemble. */
 import assert from 'node:assert/strict'
-import type { Coord } from '../../lib/index.ts'
-import type { JobRun, JobWorkOptions, Worker } from '../../lib/recipes/index.ts'
+import type { JobRun, Worker } from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { warningsDuring } from '../uncaught.ts'
 import { testWith } from '../with-fixture.ts'
+import { aborted, start } from './fixture.ts'
 
 const open = <const S extends number>(size: S, seed = 1) => createTestEnsemble({ size, seed, valueEncoding: 'json' })
-
-type Work<T> = (value: T, run: JobRun) => unknown
-
-/** A worker whose failures are expected. */
-async function start<T>(coord: Coord<unknown>, fn: Work<T>, options?: JobWorkOptions): Promise<Worker<T>> {
-  const worker = await coord.jobs<T>('mails').work(fn, options)
-  return worker.on('failed', () => {})
-}
-
-const aborted = (signal: AbortSignal): Promise<void> =>
-  new Promise((resolve) => {
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-  })
 
 const never = (): Promise<never> => new Promise(() => {})
 

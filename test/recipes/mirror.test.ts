@@ -1,6 +1,7 @@
 /** The cost of a copy of a subtree as it grows. Its content is tested with the recipes that use it. */
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../places/place.ts'
+import { onCall } from './fixture.ts'
 
 /** More than half of the calls that a session may have open. */
 const keys = 33_000
@@ -17,18 +18,9 @@ describe('a copy of many nodes', () => {
     const cache = await ensemble.until(a.treeCache('/config'))
     assert.equal(cache.size, keys)
 
-    const { session } = a
     const calls = { reads: 0, unwatch: 0 }
-    const readNow = session.readNow.bind(session)
-    const unwatch = session.unwatch.bind(session)
-    session.readNow = (read) => {
-      calls.reads += 1
-      return readNow(read)
-    }
-    session.unwatch = (...args) => {
-      calls.unwatch += 1
-      return unwatch(...args)
-    }
+    onCall(a.session, 'readNow', () => (calls.reads += 1))
+    onCall(a.session, 'unwatch', () => (calls.unwatch += 1))
     await ensemble.until(
       a.multi([
         { type: 'setData', path: '/config/k7', data: 'y' },

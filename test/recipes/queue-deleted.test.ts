@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../lib/coord/client.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
+import { testWith } from '../with-fixture.ts'
 import { lateFollower } from './late-follower.ts'
 
 type Remove = (client: Client<string>, item: string) => Promise<unknown>
@@ -17,11 +18,11 @@ const deletions: Readonly<Record<string, Remove>> = {
   },
 }
 
+const test = testWith(() => createTestEnsemble({ size: 3, valueEncoding: 'utf8' }), 'coords')
+
 describe('an item of a queue', () => {
   for (const [what, remove] of Object.entries(deletions)) {
-    it(`goes to the next consumer when a clean-up deletes ${what}`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-      const [a, b, c] = ensemble.coords
+    test(`goes to the next consumer when a clean-up deletes ${what}`, async (ensemble, [a, b, c]) => {
       await ensemble.until(a.queue('/jobs').put('work'))
       const first = await ensemble.until(a.queue('/jobs').take())
       const next = b.queue('/jobs').take()
@@ -35,8 +36,7 @@ describe('an item of a queue', () => {
     })
   }
 
-  it('is not done by a consumer that has not heard yet that another one has it', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
+  test('is not done by a consumer that has not heard yet that another one has it', async (ensemble) => {
     const [late, other] = await lateFollower(ensemble)
     await ensemble.until(late.queue('/jobs').put('work'))
     const first = await ensemble.until(late.queue('/jobs').take())
@@ -49,8 +49,7 @@ describe('an item of a queue', () => {
     await ensemble.until(second.done())
   })
 
-  it('goes to the next consumer when it is released after the folder of the marks was deleted', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
+  test('goes to the next consumer when it is released after the folder of the marks was deleted', async (ensemble) => {
     const [a, b, c] = ensemble.coords
     await ensemble.until(a.queue('/jobs').put('work'))
     const first = await ensemble.until(a.queue('/jobs').take())
@@ -61,9 +60,7 @@ describe('an item of a queue', () => {
     assert.equal((await ensemble.until(next)).value, 'work')
   })
 
-  it('is not held any more when it is deleted itself, with all others', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-    const [a, b, c] = ensemble.coords
+  test('is not held any more when it is deleted itself, with all others', async (ensemble, [a, b, c]) => {
     await ensemble.until(a.queue('/jobs').put('work'))
     const item = await ensemble.until(a.queue('/jobs').take())
     const waiting = [a, b].map((coord) => coord.queue('/jobs').take())
@@ -132,9 +129,7 @@ describe('a put of a synchronous queue', () => {
     },
   }
   for (const [what, cleanUp] of Object.entries(cleanUps)) {
-    it(`goes on when a clean-up deletes ${what}, until a consumer has the value`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
-      const [a, b, c] = ensemble.coords
+    test(`goes on when a clean-up deletes ${what}, until a consumer has the value`, async (ensemble, [a, b, c]) => {
       let isOver = false
       const putting = a
         .synchronousQueue('/hand')

@@ -1,20 +1,13 @@
 /** Locks of members that learn late of the ensemble's decisions. */
 import assert from 'node:assert/strict'
-import type { Coord } from '../../lib/index.ts'
 import { lock as lockOf } from '../../lib/recipes/index.ts'
-import type { TestEnsemble } from '../../lib/testing/index.ts'
 import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
-
-function rolesIn({ coords }: TestEnsemble<3, Uint8Array>): readonly [leader: Coord, near: Coord, far: Coord] {
-  const [leader, far, near] = leaderFirst(coords)
-  return [leader, near, far]
-}
 
 describe('a lock of a member behind slow links', () => {
   it('is given up in time by a session whose opening took long, and which was never confirmed since', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
-    const [leader, near, far] = rolesIn(ensemble)
+    const [leader, far, near] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/l'))
     for (const one of [leader, near]) ensemble.delay(one, far, { min: 700, max: 700 })
     // The first heartbeat leaves when the lock is held already.
@@ -35,7 +28,7 @@ describe('a lock of a member behind slow links', () => {
 
   it('is had by a waiter that learns from a snapshot alone that the holder has gone', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 5, sessionTimeoutMs: 60_000 })
-    const [leader, near, far] = rolesIn(ensemble)
+    const [leader, far, near] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/w', new Uint8Array(1)))
     await ensemble.advance(100)
     const events: string[] = []

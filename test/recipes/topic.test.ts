@@ -13,6 +13,13 @@ async function heardBy<V>(coord: Client<V>, path = '/prices'): Promise<Messages>
   return heard
 }
 
+/** The numbers of messages `[sender, number]`, for each sender. */
+function bySender(heard: Messages): number[][] {
+  const numbers: number[][] = [[], []]
+  for (const [from, number] of heard as [number, number][]) numbers[from]?.push(number)
+  return numbers
+}
+
 describe('a topic', () => {
   it('tells all subscribers every message in one order, and none from before', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json' })
@@ -68,12 +75,7 @@ describe('a topic', () => {
         networkDelayMs: { min: 0, max: 20 },
       })
       const [a, b, c] = ensemble.coords
-      const heard: number[][] = [[], []]
-      const listen = (message: unknown): void => {
-        const [from, number] = message as [number, number]
-        heard[from]?.push(number)
-      }
-      await ensemble.until(c.topic('/new').subscribe(listen))
+      const heard = await ensemble.until(heardBy(c, '/new'))
       const numbers = Array.from({ length: 30 }, (_, number) => number)
       const sent: Promise<void>[] = []
       for (const number of numbers) {
@@ -82,7 +84,7 @@ describe('a topic', () => {
       }
       await ensemble.until(Promise.all(sent))
       await ensemble.advance(500)
-      assert.deepEqual(heard, [numbers, numbers], `seed ${seed}`)
+      assert.deepEqual(bySender(heard), [numbers, numbers], `seed ${seed}`)
     }
   })
 
@@ -91,12 +93,7 @@ describe('a topic', () => {
       const networkDelayMs = { min: 0, max: 7 }
       await using ensemble = await createTestEnsemble({ size: 3, seed, valueEncoding: 'json', networkDelayMs })
       const [a, b, c] = ensemble.coords
-      const heard: number[][] = [[], []]
-      const listen = (message: unknown): void => {
-        const [from, number] = message as [number, number]
-        heard[from]?.push(number)
-      }
-      await ensemble.until(c.topic('/busy').subscribe(listen))
+      const heard = await ensemble.until(heardBy(c, '/busy'))
       const sent: Promise<unknown>[] = []
       for (let number = 0; number < 60; number += 1) {
         for (const [from, coord] of [a, b].entries()) sent.push(coord.topic('/busy').publish([from, number]))
@@ -106,7 +103,7 @@ describe('a topic', () => {
       await ensemble.until(Promise.all(sent))
       await ensemble.advance(100)
       const numbers = Array.from({ length: 60 }, (_, number) => number)
-      assert.deepEqual(heard, [numbers, numbers], `seed ${seed}`)
+      assert.deepEqual(bySender(heard), [numbers, numbers], `seed ${seed}`)
     }
   })
 

@@ -4,13 +4,16 @@
  * other.
  */
 import assert from 'node:assert/strict'
-import type { AclEntry, Coord } from '../../lib/index.ts'
+import { type AclEntry, type Coord, digestId, type Session } from '../../lib/index.ts'
 import { codeOf } from '../outcomes.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { testWith } from '../with-fixture.ts'
 import { Ensemble, Heard, openSession, RawSession } from './fixture.ts'
 
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
+
+/** A superuser’s view of the tree of the present test. */
+let root: Session<string>
 
 /** The permissions of a node that let a call through. */
 async function needed(
@@ -20,34 +23,23 @@ async function needed(
 ): Promise<string> {
   let found = ''
   for (const letter of 'cdrwa') {
-    await admin(coord).setAcl(path, only(letter))
+    await root.setAcl(path, only(letter))
     const code = await codeOf(call(coord))
     if (code !== 'COORD_NO_AUTH') found += letter
   }
-  await admin(coord).setAcl(path, only('cdrwa'))
+  await root.setAcl(path, only('cdrwa'))
   return found
 }
 
-const admins = new WeakMap<object, Coord<string>>()
-/** A superuser’s view of the same tree. */
-function admin(coord: Coord<string>): Coord<string> {
-  return admins.get(coord) as Coord<string>
-}
-
-async function start(): Promise<Ensemble> {
-  const { digestId } = await import('../../lib/index.ts')
+const test = testWith(async () => {
   const ensemble = await Ensemble.start({ join: { superDigest: digestId('root', 'secret') } })
-  const session = await openSession(ensemble.coord)
-  await session.addAuth('digest', 'root:secret')
-  admins.set(ensemble.coord, session as unknown as Coord<string>)
+  root = await openSession(ensemble.coord)
+  await root.addAuth('digest', 'root:secret')
   return ensemble
-}
-
-const test = testWith(() => start(), 'coord')
+}, 'coord')
 
 describe('operations: the first check that fails decides', () => {
   test('OP-create: TTL, path, ACL, parent, CREATE on the parent, final path, existence, ephemeral parent, quota', async (ensemble, coord) => {
-    const root = admin(coord)
     await root.create('/shut', undefined, { acl: only('r') })
     await root.create('/shut/there')
     await root.create('/open')
@@ -78,7 +70,6 @@ describe('operations: the first check that fails decides', () => {
   })
 
   test('OP-delete: special path, parent, DELETE on the parent, node, version, children', async ({ coord }) => {
-    const root = admin(coord)
     await root.create('/shut', undefined, { acl: only('crwa') })
     await root.create('/shut/n')
     await root.create('/open/n/child', undefined, { parents: true })
@@ -99,7 +90,6 @@ describe('operations: the first check that fails decides', () => {
   })
 
   test('OP-setData: path, node, WRITE, quota, version; returns the stat also without READ', async ({ coord }) => {
-    const root = admin(coord)
     await root.create('/n', 'x', { acl: only('r') })
     await root.setQuota('/n', { hardBytes: 3 })
     await rejectsWith('COORD_NO_NODE', coord.setData('/missing', 'long data', { version: 7 }))
@@ -112,11 +102,11 @@ describe('operations: the first check that fails decides', () => {
   })
 
   test('OP-setAcl: path, ACL, node, ADMIN, aversion', async ({ coord }) => {
-    await admin(coord).create('/n', 'x', { acl: only('crwd') })
+    await root.create('/n', 'x', { acl: only('crwd') })
     await rejectsWith('COORD_INVALID_ACL', coord.setAcl('/missing', [], { version: 7 }))
     await rejectsWith('COORD_NO_NODE', coord.setAcl('/missing', only('r'), { version: 7 }))
     await rejectsWith('COORD_NO_AUTH', coord.setAcl('/n', only('r'), { version: 7 }))
-    await admin(coord).setAcl('/n', only('a'))
+    await root.setAcl('/n', only('a'))
     await rejectsWith('COORD_BAD_VERSION', coord.setAcl('/n', only('r'), { version: 7 }))
     assert.equal((await coord.setAcl('/n', only('a'), { version: 1 })).aversion, 2)
     assert.equal(await needed(coord, '/n', (as) => as.setAcl('/n', only('a'))), 'a')
@@ -124,10 +114,10 @@ describe('operations: the first check that fails decides', () => {
 
   test('OP-check: path, node, READ, version', async ({ coord }) => {
     const check = (path: string, version: number) => coord.multi([{ type: 'check', path, version }])
-    await admin(coord).create('/n', 'x', { acl: only('cdwa') })
+    await root.create('/n', 'x', { acl: only('cdwa') })
     await rejectsWith('COORD_NO_NODE', check('/missing', 7))
     await rejectsWith('COORD_NO_AUTH', check('/n', 7))
-    await admin(coord).setAcl('/n', only('r'))
+    await root.setAcl('/n', only('r'))
     await rejectsWith('COORD_BAD_VERSION', check('/n', 7))
     await check('/n', 0)
     assert.equal(await needed(coord, '/n', (as) => as.multi([{ type: 'check', path: '/n' }])), 'r')
@@ -136,12 +126,12 @@ describe('operations: the first check that fails decides', () => {
   test('OP-exists: of a missing node it leaves a watch; of one that is there it needs READ', async ({ coord }) => {
     const heard = new Heard()
     assert.equal(await coord.exists('/n', { watch: heard.by('exists') }), undefined)
-    await admin(coord).create('/n', undefined, { acl: only('r') })
+    await root.create('/n', undefined, { acl: only('r') })
     assert.deepEqual(heard.take(), ['exists created /n'])
     assert.equal(await needed(coord, '/n', (as) => as.exists('/n')), 'r')
-    await admin(coord).setAcl('/n', only('w'))
+    await root.setAcl('/n', only('w'))
     await rejectsWith('COORD_NO_AUTH', coord.exists('/n', { watch: heard.by('refused') }))
-    await admin(coord).setAcl('/n', only('rw'))
+    await root.setAcl('/n', only('rw'))
     await coord.setData('/n', 'x')
     assert.deepEqual(heard.take(), [], 'a read that was refused leaves no watch')
   })
@@ -153,7 +143,7 @@ describe('operations: the first check that fails decides', () => {
     const watch = heard.by('read')
     for (const read of [coord.getData.bind(coord), coord.getChildren.bind(coord)]) {
       await rejectsWith('COORD_NO_NODE', read('/n', { watch }))
-      await admin(coord).create('/n', undefined, { acl: only('cdwa') })
+      await root.create('/n', undefined, { acl: only('cdwa') })
       await rejectsWith('COORD_NO_AUTH', read('/n', { watch }))
       assert.equal(await needed(coord, '/n', (as) => (read === coord.getData ? as.getData('/n') : read('/n'))), 'r')
       await coord.setData('/n', 'x')
@@ -162,26 +152,26 @@ describe('operations: the first check that fails decides', () => {
       assert.deepEqual(heard.take(), [])
     }
     await rejectsWith('COORD_NO_NODE', coord.getAllChildrenNumber('/n'))
-    await admin(coord).create('/n')
+    await root.create('/n')
     assert.equal(await needed(coord, '/n', (as) => as.getAllChildrenNumber('/n')), 'r')
   })
 
   test('OP-getAcl: node, READ or ADMIN; without ADMIN the hashes are masked', async ({ coord }) => {
     await rejectsWith('COORD_NO_NODE', coord.getAcl('/n'))
-    await admin(coord).create('/n')
+    await root.create('/n')
     assert.equal(await needed(coord, '/n', (as) => as.getAcl('/n')), 'ra')
     const bob = { scheme: 'digest', id: 'bob:hash', permissions: 'cdrwa' }
-    await admin(coord).setAcl('/n', [bob, ...only('r')])
+    await root.setAcl('/n', [bob, ...only('r')])
     assert.deepEqual((await coord.getAcl('/n')).acl, [{ ...bob, id: 'bob:x' }, ...only('r')])
-    assert.deepEqual((await admin(coord).getAcl('/n')).acl, [bob, ...only('r')])
-    await admin(coord).setAcl('/n', [bob, ...only('a')])
+    assert.deepEqual((await root.getAcl('/n')).acl, [bob, ...only('r')])
+    await root.setAcl('/n', [bob, ...only('a')])
     assert.equal((await coord.getAcl('/n')).acl[0]?.id, 'bob:hash')
   })
 
   test('OP-session: sync, getEphemerals, whoAmI, addWatch and removeWatches look at no ACL and no node', async ({
     coord,
   }) => {
-    await admin(coord).create('/n', undefined, { acl: only('') })
+    await root.create('/n', undefined, { acl: only('') })
     const listener = (): void => {}
     for (const path of ['/n', '/missing']) {
       await coord.sync(path)
@@ -194,9 +184,9 @@ describe('operations: the first check that fails decides', () => {
 
   test('OP-closeSession: asks for nothing: the nodes of a session go whatever their ACLs say', async ({ coord }) => {
     const session = await openSession(coord)
-    await admin(coord).create('/dir', undefined, { acl: only('c') })
+    await root.create('/dir', undefined, { acl: only('c') })
     await session.create('/dir/e', undefined, { mode: 'ephemeral', acl: only('') })
     await session.close()
-    assert.equal(await admin(coord).exists('/dir/e'), undefined)
+    assert.equal(await root.exists('/dir/e'), undefined)
   })
 })

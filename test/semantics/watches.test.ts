@@ -7,7 +7,7 @@ import { Ensemble, Heard, openSession, test } from './fixture.ts'
 const only = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
 
 /** One listener of each kind, on sessions of their own: data, children, persistent and recursive. */
-async function listenAll(coord: Coord<string>, heard: Heard, paths: readonly string[]): Promise<void> {
+async function listenAll(coord: Coord<string>, paths: readonly string[]): Promise<void> {
   for (const path of paths) {
     const isThere = (await coord.exists(path)) !== undefined
     await (await openSession(coord)).exists(path, { watch: heard.by('D') })
@@ -17,11 +17,17 @@ async function listenAll(coord: Coord<string>, heard: Heard, paths: readonly str
   }
 }
 
+let heard: Heard
+const hearAnew = (): void => {
+  heard = new Heard()
+}
+
 describe('what triggers watches', () => {
+  beforeEach(hearAnew)
+
   test('WT-create: first the node’s own watches, then children of the parent', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/p')
-    await listenAll(coord, heard, ['/p', '/p/c'])
+    await listenAll(coord, ['/p', '/p/c'])
     await coord.create('/p/c')
     assert.deepEqual(heard.take(), [
       'D created /p/c',
@@ -36,17 +42,15 @@ describe('what triggers watches', () => {
   test('WT-setData: the node’s own watches, also when the bytes are the same; nobody hears of children', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/p/c', 'x', { parents: true })
-    await listenAll(coord, heard, ['/p', '/p/c'])
+    await listenAll(coord, ['/p', '/p/c'])
     await coord.setData('/p/c', 'x')
     assert.deepEqual(heard.take(), ['D changed /p/c', 'P changed /p/c', 'R changed /p/c', 'R changed /p/c'])
   })
 
   test('WT-delete: the node’s watches, its children watches, then children of the parent', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/p/c', 'x', { parents: true })
-    await listenAll(coord, heard, ['/p', '/p/c'])
+    await listenAll(coord, ['/p', '/p/c'])
     // One session with both kinds hears of the deletion once.
     const both = await openSession(coord)
     await both.exists('/p/c', { watch: heard.by('both') })
@@ -66,10 +70,9 @@ describe('what triggers watches', () => {
   })
 
   test('WT-none: setAcl, check, the usage of a quota and reads trigger nothing', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/p')
     await coord.setQuota('/p', { count: 10 })
-    await listenAll(coord, heard, ['/p', '/zookeeper/quota/p/zookeeper_stats'])
+    await listenAll(coord, ['/p', '/zookeeper/quota/p/zookeeper_stats'])
     await coord.setAcl('/p', only('cdrwa'))
     await coord.multi([{ type: 'check', path: '/p' }])
     await coord.getData('/p')
@@ -84,7 +87,6 @@ describe('what triggers watches', () => {
   test('WT-close: a deletion for each ephemeral node, with one zxid; children of the parent once or for each', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/p')
     const session = await openSession(coord)
     for (const name of ['2', '1', '3']) await session.create(`/p/${name}`, undefined, { mode: 'ephemeral' })
@@ -101,7 +103,6 @@ describe('what triggers watches', () => {
   })
 
   test('WT-close, differs: the nodes of a session go in the order in which they were created', async (ensemble, coord) => {
-    const heard = new Heard()
     const session = await openSession(coord)
     for (const path of ['/2', '/1', '/3']) await session.create(path, undefined, { mode: 'ephemeral' })
     await coord.addWatch('/', 'persistent-recursive', heard.by('R'))
@@ -113,7 +114,6 @@ describe('what triggers watches', () => {
   it('WT-config: a change of the members is a change of /zookeeper/config', async () => {
     await using ensemble = await Ensemble.start({ size: 3 })
     const { leader, follower } = ensemble
-    const heard = new Heard()
     await leader.getData('/zookeeper/config', { watch: heard.by('D') })
     ensemble.crash(follower)
     await ensemble.restart(follower)
@@ -123,10 +123,11 @@ describe('what triggers watches', () => {
 })
 
 describe('watches', () => {
+  beforeEach(hearAnew)
+
   test('WA-1: one event for a change, path and session; one function is called once, three are called each', async ({
     coord,
   }) => {
-    const heard = new Heard()
     const one = heard.by('one')
     const register = async (listeners: (() => (event: never) => void)[]): Promise<void> => {
       const [first, second, third] = listeners.map((listener) => listener())
@@ -143,7 +144,6 @@ describe('watches', () => {
   })
 
   test('WA-2: a one-shot watch is gone when it fired; exists and getData share theirs', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/n')
     await coord.exists('/n', { watch: heard.by('exists') })
     await coord.getData('/n', { watch: heard.by('data') })
@@ -160,7 +160,6 @@ describe('watches', () => {
   })
 
   test('WA-3: exists waits for a missing node; getData and getChildren of one leave nothing', async ({ coord }) => {
-    const heard = new Heard()
     await coord.exists('/n', { watch: heard.by('exists') })
     await rejectsWith('COORD_NO_NODE', coord.getData('/n', { watch: heard.by('data') }))
     await rejectsWith('COORD_NO_NODE', coord.getChildren('/n', { watch: heard.by('children') }))
@@ -171,7 +170,6 @@ describe('watches', () => {
   test('WA-4: persistent watches stay, also over the deletion of their node; no state is delivered at first', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/there')
     for (const path of ['/there', '/missing']) {
       await coord.addWatch(path, 'persistent', heard.by('P'))
@@ -207,7 +205,6 @@ describe('watches', () => {
   })
 
   test('WA-5: the kinds of one session on one path are independent', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/n')
     await coord.addWatch('/n', 'persistent-recursive', heard.by('R'))
     await coord.addWatch('/n', 'persistent', heard.by('P'))
@@ -225,7 +222,6 @@ describe('watches', () => {
   test('WA-6: who may not read a node does not hear of it; a one-shot watch is used up all the same', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/n', undefined, { acl: only('cdrwa') })
     await (await openSession(coord)).getData('/n', { watch: heard.by('D') })
     await coord.addWatch('/n', 'persistent', heard.by('P'))
@@ -251,7 +247,6 @@ describe('watches', () => {
   test('WA-7: an event comes before the reply that shows the change, its own writer’s too, and carries the zxid', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/n')
     const zxids: bigint[] = []
     await coord.addWatch('/n', 'persistent', (event) => {
@@ -269,7 +264,6 @@ describe('watches', () => {
   it('WA-8, differs: a change of the session’s state goes to its own listeners, not to those of watches', async () => {
     await using ensemble = await Ensemble.start({ size: 3 })
     const { leader } = ensemble
-    const heard = new Heard()
     leader.on('state', (next) => heard.note(next))
     await leader.getData('/', { watch: heard.by('D') })
     ensemble.isolate(leader)
@@ -282,7 +276,6 @@ describe('watches', () => {
   it('WA-9: a client whose session was lost has its one-shot watches made anew: each fires for what it missed', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
-    const heard = new Heard()
     for (const path of ['/set', '/deleted', '/anew', '/same', '/parent', '/quiet']) await leader.create(path)
     await ensemble.until(follower.sync())
     for (const path of ['/set', '/deleted', '/anew', '/same']) await follower.getData(path, { watch: heard.by('data') })
@@ -327,7 +320,6 @@ describe('watches', () => {
   it('WA-10, differs: while the session lives nothing is lost; of a lost one persistent watches miss what happened', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 30_000 } })
     const { leader, follower } = ensemble
-    const heard = new Heard()
     await follower.addWatch('/n', 'persistent', heard.by('P'))
     await follower.exists('/m', { watch: heard.by('exists') })
     ensemble.isolate(follower)
@@ -356,7 +348,6 @@ describe('watches', () => {
     const limits = { tail: { entries: 5, bytes: 100_000 } }
     await using ensemble = await Ensemble.start({ size: 3, limits, join: { sessionTimeoutMs: 60_000 } })
     const { leader, follower } = ensemble
-    const heard = new Heard()
     for (const path of ['/set', '/gone', '/anew', '/parent', '/parent/c', '/noise']) await leader.create(path)
     await ensemble.until(follower.sync())
     await follower.addWatch('/', 'persistent-recursive', heard.by('R'))
@@ -400,7 +391,6 @@ describe('watches', () => {
   })
 
   test('WA-11: the watches of a session that is over are gone', async (ensemble, coord) => {
-    const heard = new Heard()
     const session = await openSession(coord)
     await session.addWatch('/n', 'persistent', heard.by('P'))
     await session.exists('/n', { watch: heard.by('exists') })
@@ -414,7 +404,6 @@ describe('watches', () => {
   test('WA-12: removeWatches removes a listener, a kind or all of a path; NO_WATCHER where there is none', async ({
     coord,
   }) => {
-    const heard = new Heard()
     await coord.create('/n')
     const [first, second] = [heard.by('1'), heard.by('2')]
     for (const watch of [first, second]) await coord.getData('/n', { watch })
@@ -438,7 +427,6 @@ describe('watches', () => {
   })
 
   test('WA-12: a listener that is being set while another one is removed is heard', async ({ coord }) => {
-    const heard = new Heard()
     await coord.create('/n')
     const first = heard.by('first')
     await coord.getData('/n', { watch: first })
@@ -455,7 +443,6 @@ describe('watches', () => {
       join: { requestTimeoutMs: 1_000, sessionTimeoutMs: 60_000 },
     })
     const { leader, follower } = ensemble
-    const heard = new Heard()
     await follower.addWatch('/n', 'persistent', heard.by('P'))
     ensemble.isolate(follower)
     await ensemble.advance(5_000)
@@ -470,7 +457,6 @@ describe('watches', () => {
 
   it('WA-13: watches live in the member that hosts the session; every member serves them', async () => {
     await using ensemble = await Ensemble.start({ size: 3 })
-    const heard = new Heard()
     for (const [index, coord] of ensemble.coords.entries()) await coord.exists('/n', { watch: heard.by(`${index}`) })
     await ensemble.leader.create('/n')
     await ensemble.until(Promise.all(ensemble.coords.map((coord) => coord.sync())))

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Held, Lock } from '../../../lib/recipes/index.ts'
+import { testWith } from '../../with-fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** Each way to delete a node. */
@@ -12,10 +13,10 @@ const deletions: Readonly<Record<string, (client: Client<Uint8Array>, path: stri
 }
 
 export function deletedCases(open: OpenStage): void {
+  const test = testWith(() => open({ size: 3 }), 'clients')
+
   for (const [how, remove] of Object.entries(deletions)) {
-    it(`a lock whose node is deleted ${how} ends, and its next holder is the only one`, async () => {
-      await using stage = await open({ size: 3 })
-      const [a, b, c] = stage.clients
+    test(`a lock whose node is deleted ${how} ends, and its next holder is the only one`, async (stage, [a, b, c]) => {
       const first = await stage.until(a.lock('/locks/ledger'))
       const next = b.lock('/locks/ledger')
       await stage.quiet(100)
@@ -27,9 +28,7 @@ export function deletedCases(open: OpenStage): void {
     })
   }
 
-  it('a lease ends with its node', async () => {
-    await using stage = await open({ size: 3 })
-    const [a, b, c] = stage.clients
+  test('a lease ends with its node', async (stage, [a, b, c]) => {
     const first = await stage.until(a.semaphore('/seats', 1).acquire())
     const next = b.semaphore('/seats', 1).acquire()
     await stage.quiet(100)
@@ -38,8 +37,7 @@ export function deletedCases(open: OpenStage): void {
     await stage.within(10, () => assert.deepEqual([first.held, second.held], [false, true]))
   })
 
-  it('a term ends with its node: the next candidate leads, and the former leader stands in line again', async () => {
-    await using stage = await open({ size: 3 })
+  test('a term ends with its node: the next candidate leads, and the former leader stands in line again', async (stage) => {
     const [a, b, c] = stage.clients
     const terms: Held[] = []
     a.singleton('mailer', (term) => void terms.push(term))
@@ -53,9 +51,7 @@ export function deletedCases(open: OpenStage): void {
     }
   })
 
-  it('a registration and a membership stand again after their folders were deleted', async () => {
-    await using stage = await open({ size: 3 })
-    const [a, b, c] = stage.clients
+  test('a registration and a membership stand again after their folders were deleted', async (stage, [a, b, c]) => {
     await using registration = await stage.until(a.services.register('api', { address: '10.0.0.5', port: 80 }))
     await using membership = await stage.until(a.group('/crew').join(undefined, { name: 'ann' }))
     await using api = await stage.until(b.services.watch('api'))
@@ -78,8 +74,9 @@ export function deletedCases(open: OpenStage): void {
 
 /** Waiters go on waiting when their folders are deleted, and get what they wait for. On any stage. */
 export function foldersCases(open: OpenStage): void {
-  it('a semaphore: those in line get their leases, never more at a time than there are', async () => {
-    await using stage = await open({ size: 3 })
+  const test = testWith(() => open({ size: 3 }), 'clients')
+
+  test('a semaphore: those in line get their leases, never more at a time than there are', async (stage) => {
     const leases: Lock[] = []
     const ask = async (client: Client<Uint8Array>): Promise<void> => {
       leases.push(await client.semaphore('/seats', 2).acquire())
@@ -95,8 +92,7 @@ export function foldersCases(open: OpenStage): void {
     await stage.until(Promise.all(asking))
   })
 
-  it('an election: a candidate leads, and the others are in line behind it', async () => {
-    await using stage = await open({ size: 3 })
+  test('an election: a candidate leads, and the others are in line behind it', async (stage) => {
     let leading = 0
     const candidates = stage.clients.map((client) =>
       client.elect('/boss', {
@@ -122,8 +118,7 @@ export function foldersCases(open: OpenStage): void {
     await stage.until(Promise.all(candidates.map((candidate) => candidate.close())))
   })
 
-  it('a double barrier: those who came before the deletion are counted, by folder or one by one', async () => {
-    await using stage = await open({ size: 3 })
+  test('a double barrier: those who came before the deletion are counted, by folder or one by one', async (stage) => {
     const [a, b, c] = stage.clients
     for (const remove of [
       () => c.delete('/migration', { recursive: true }),

@@ -4,6 +4,7 @@ import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
+import { onCall } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** The names in a lock's folder; none where the folder has gone. */
@@ -71,14 +72,8 @@ export function lockCases(open: OpenStage): void {
       const acquired: Lock[] = []
       // A woken waiter looks for its own place and the one before it.
       const reads = { getChildren: 0, exists: 0 }
-      const session = b.session as unknown as Record<string, (...given: unknown[]) => unknown>
-      for (const name of ['getChildren', 'exists'] as const) {
-        const original = session[name]?.bind(session)
-        session[name] = (...given) => {
-          reads[name] += 1
-          return original?.(...given)
-        }
-      }
+      onCall(b.session, 'getChildren', () => (reads.getChildren += 1))
+      onCall(b.session, 'exists', () => (reads.exists += 1))
       const count = stage.isVirtual ? 200 : 40
       const waiting = Array.from({ length: count }, async () => {
         const lock = await b.lock('/l')

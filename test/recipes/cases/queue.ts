@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
+import { onCall } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function queueCases(open: OpenStage): void {
@@ -69,12 +70,7 @@ export function queueCases(open: OpenStage): void {
       await stage.within(100, async () => assert.equal((await a.exists('/jobs/line'))?.numChildren, 50))
       // Reads cost nothing here, but every waiter that is woken has to read: count those that read the items.
       let listings = 0
-      const { session } = a
-      const getChildren = session.getChildren.bind(session)
-      session.getChildren = (path, options) => {
-        if (path.endsWith('/jobs/items')) listings += 1
-        return getChildren(path, options)
-      }
+      onCall(a.session, 'getChildren', (path: string) => (listings += path.endsWith('/jobs/items') ? 1 : 0))
       await a.queue('/jobs').put('work')
       const first = await stage.until(Promise.race(consumers))
       await stage.quiet(100)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
+import { aborted } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** Blocks waiters until it is opened. */
@@ -19,13 +20,6 @@ class Gate {
     return this.#opened
   }
 }
-
-/** Resolves when the signal aborts. */
-const aborted = (signal: AbortSignal): Promise<void> =>
-  new Promise((resolve) => {
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-  })
 
 export function workersCases(open: OpenStage): void {
   const test = testWith(() => open({ size: 1, valueEncoding: 'json' }), 'clients')
