@@ -1,22 +1,21 @@
 /** Wrong arguments fail at once, with a TypeError or RangeError that names them, and change nothing. */
 import assert from 'node:assert/strict'
+import type { Coord } from '../../lib/index.ts'
 import { fenceHeaders, sqlGuard } from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { testWith } from '../with-fixture.ts'
 
 const address = { address: '10.0.0.5', port: 80 }
 const nothing = (): void => {}
 
-async function open() {
+const test = testWith(async () => {
   const ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
-  const [coord] = ensemble.coords
-  await ensemble.until(coord.create('/left', 1))
-  return { ensemble, coord }
-}
+  await ensemble.until(ensemble.coords[0].create('/left', 1))
+  return ensemble
+}, 'coords')
 
-type Coord = Awaited<ReturnType<typeof open>>['coord']
-
-/** Every call that takes options. */
-const takingOptions: Readonly<Record<string, (coord: Coord, options: never) => unknown>> = {
+/** Every call that takes options, by the name that its error has. What stands before a colon only tells rows apart. */
+const takingOptions: Readonly<Record<string, (coord: Coord<unknown>, options: never) => unknown>> = {
   lock: (coord, options) => coord.lock('/l', options),
   tryLock: (coord, options) => coord.tryLock('/l', options),
   withLock: (coord, options) => coord.withLock('/l', nothing, options),
@@ -41,10 +40,31 @@ const takingOptions: Readonly<Record<string, (coord: Coord, options: never) => u
   'group.watch': (coord, options) => coord.group('/g').watch(options),
   'services.register': (coord, options) => coord.services.register('api', address, options),
   'services.watch': (coord, options) => coord.services.watch('api', options),
+  cache: (coord, options) => coord.cache('/v', options),
+  treeCache: (coord, options) => coord.treeCache('/v', options),
+  set: async (coord, options) => (await coord.cache('/v')).set(1, options),
+  revisions: async (coord, options) => (await coord.cache('/v')).revisions(options),
+  rollback: async (coord, options) => (await coord.cache('/v')).rollback(0, options),
+  'tree: publish': async (coord, options) => (await coord.treeCache('/v')).publish({}, options),
+  rollOut: async (coord, options) => (await coord.cache('/v')).rollOut(1, options),
+  'tree: rollOut': async (coord, options) => (await coord.treeCache('/v')).rollOut({ a: 1 }, options),
+  widenRollOut: async (coord, options) => (await coord.cache('/v')).widenRollOut(options),
+  completeRollOut: async (coord, options) => (await coord.cache('/v')).completeRollOut(options),
+  cancelRollOut: async (coord, options) => (await coord.cache('/v')).cancelRollOut(options),
+  bind: (coord, options) => coord.names('/n').bind('a', 'b', options),
+  unbind: (coord, options) => coord.names('/n').unbind('a', options),
+  rebind: (coord, options) => coord.names('/n').rebind('a', 'b', options),
+  resolve: (coord, options) => coord.names('/n').resolve('a', options),
+  watch: (coord, options) => coord.names('/n').watch('a', options),
+  next: (coord, options) => coord.names('/n').ids().next(options),
+  submit: (coord, options) => coord.workers('/w').submit(1, options),
+  partition: (coord, options) => coord.workers('/w').partition({}, options),
+  work: (coord, options) => coord.workers('/w').work(nothing, options),
+  status: (coord, options) => coord.workers('/w').status(options),
 }
 
 /** Typical mistakes, and what the message names. */
-const typed: readonly (readonly [what: string, call: (coord: Coord) => unknown, names: RegExp])[] = [
+const typed: readonly (readonly [what: string, call: (coord: Coord<unknown>) => unknown, names: RegExp])[] = [
   ['an option as other libraries spell it', (coord) => coord.lock('/l', { timeout: 5 } as never), /'timeoutMs'/],
   ['a number for the options', (coord) => coord.lock('/l', 5 as never), /lock.*object.*5/],
   ['a flag that is none', (coord) => coord.lock('/l', { shared: 'yes' } as never), /shared.*"yes"/],
@@ -103,35 +123,32 @@ async function errorOf(call: () => unknown): Promise<Error> {
 
 describe('misuse of a recipe', () => {
   for (const [name, call] of Object.entries(takingOptions)) {
-    it(`an unknown option of ${name}`, async () => {
-      const { ensemble, coord } = await open()
+    test(`an unknown option of ${name}`, async (ensemble, [coord]) => {
       const before = await coord.getAllChildrenNumber('/')
       const error = await errorOf(() => call(coord, { wrong: true } as never))
       assert.ok(error instanceof TypeError)
-      assert.match(error.message, new RegExp(`'wrong' of ${name}`))
+      assert.match(error.message, new RegExp(`'wrong' of ${name.replace(/.*: /, '')}`))
       await ensemble.advance(1000)
       assert.equal(await coord.getAllChildrenNumber('/'), before)
-      await ensemble[Symbol.asyncDispose]()
     })
   }
 
-  it('is told in words that name it', async () => {
-    const { ensemble, coord } = await open()
+  test('is told in words that name it', async (_, [coord]) => {
     for (const [what, call, names] of typed) {
       const error = await errorOf(() => call(coord))
       assert.ok(error instanceof TypeError || error instanceof RangeError, `${what}: ${error}`)
       assert.match(error.message, names, what)
     }
-    await ensemble[Symbol.asyncDispose]()
   })
 
-  it('of a handle: a registration, a view, a membership', async () => {
-    const { ensemble, coord } = await open()
+  test('of a handle: ids, workers, a registration, a view, a membership', async (ensemble, [coord]) => {
     const registration = await ensemble.until(coord.services.register('api', address))
     const view = await ensemble.until(coord.services.watch('api'))
     const membership = await ensemble.until(coord.group('/g').join(1))
     const election = coord.elect('/e', { onElected: nothing })
     const wrong = { wrong: true } as never
+    assert.throws(() => coord.names('/n').ids(wrong), { name: 'TypeError', message: /'wrong' of ids/ })
+    assert.throws(() => coord.workers('/w', wrong), { name: 'TypeError', message: /'wrong' of workers/ })
     for (const call of [
       () => registration.update(wrong),
       () => registration.update({}, wrong),
@@ -144,6 +161,5 @@ describe('misuse of a recipe', () => {
       assert.match((await errorOf(call)).message, /'wrong'/)
     await ensemble.advance(10)
     assert.deepEqual([view.instances[0]?.draining, membership.members[0]?.data], [false, 1])
-    await ensemble[Symbol.asyncDispose]()
   })
 })

@@ -38,15 +38,4 @@ describe('ids', () => {
     await a.setData('/names/.ids', new TextEncoder().encode('101'))
     assert.equal(await ids.next(), 102)
   })
-
-  it('refuse unknown options, and so do names', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const names = ensemble.coords[0].names('/names')
-    assert.throws(() => names.ids({ size: 5 } as never), { name: 'TypeError', message: /'size' of ids/ })
-    const option = { timeout: 5 } as never
-    const calls = [names.bind('a', 'b', option), names.unbind('a', option), names.resolve('a', option)]
-    for (const call of [...calls, names.watch('a', option), names.rebind('a', 'b', option), names.ids().next(option)])
-      await assert.rejects(call, { name: 'TypeError', message: /timeout/ })
-    assert.equal(await names.resolve('a'), undefined)
-  })
 })

@@ -62,16 +62,4 @@ describe('workers', () => {
     await ensemble.until(task.cancel())
     assert.equal((await ensemble.until(a.workers('/release/17').status())).tasks.length, 1)
   })
-
-  it('refuse unknown options', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
-    const [a] = ensemble.coords
-    const option = { concurrency: 5 } as never
-    const workers = a.workers('/jobs')
-    const unknown = { name: 'TypeError', message: /concurrency/ }
-    assert.throws(() => a.workers('/jobs', option), unknown)
-    const calls = [workers.submit('x', option), workers.partition({}, option), workers.work(() => {}, option)]
-    for (const call of [...calls, workers.status(option)]) await assert.rejects(call, unknown)
-    assert.deepEqual(await workers.status(), { workers: [], tasks: [] })
-  })
 })
