@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
-import { followerOf } from '../coords.ts'
+import { followerOf, leaderFirst } from '../coords.ts'
 
 describe('a damaged store', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {
@@ -63,8 +63,7 @@ describe('a damaged store', () => {
 describe('a store that lacks what its member acknowledged', () => {
   it('is noticed by the peers, and its member begins anew under a fresh id', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 31, durable: true, valueEncoding: 'utf8' })
-    const victim = followerOf(ensemble.coords)
-    const leader = ensemble.coords.find((coord) => coord.member.role === 'leader') as Coord<string>
+    const [leader, victim] = leaderFirst(ensemble.coords)
     for (let index = 0; index < 5; index += 1) await ensemble.until(leader.create(`/a-${index}`))
     const yesterday = ensemble.imageOfDisk(victim)
     for (let index = 0; index < 20; index += 1) await ensemble.until(leader.create(`/b-${index}`))
@@ -80,9 +79,7 @@ describe('a store that lacks what its member acknowledged', () => {
 
   it('LG15: does not vote with a stale peer that remembers, and so no acknowledged write is lost', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 32, durable: true, joinTimeoutMs: 5_000 })
-    const victim = ensemble.coords.find((coord) => coord.member.role === 'follower') as Coord
-    const leader = ensemble.coords.find((coord) => coord.member.role === 'leader') as Coord
-    const stale = ensemble.coords.find((coord) => coord !== victim && coord !== leader) as Coord
+    const [leader, victim, stale] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/before'))
     const yesterday = ensemble.imageOfDisk(victim)
     for (let index = 0; index < 5; index += 1) await ensemble.until(leader.create(`/all-${index}`))

@@ -8,21 +8,35 @@ import type { Member } from '../../lib/runtime/member.ts'
 import { writeSnapshotFile } from '../../lib/runtime/store/snapshot-file.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
 import { TestEnsemble } from '../../lib/testing/test-ensemble.ts'
-import { leaderFirst } from '../coords.ts'
+import { followerOf, leaderFirst, leaderOf } from '../coords.ts'
 import { digestOfState } from '../core/tree/state.ts'
 import { folderFor } from '../temp-folder.ts'
 import { diverge } from './diverge.ts'
 
 type Ensemble = TestEnsemble<number, string>
 
-const inRole = (role: string, { coords }: Ensemble): Coord<string> =>
-  coords.find((coord) => coord.member.role === role) as Coord<string>
-
 const create = (seed: number, size = 3, durable = false): Promise<Ensemble> =>
   createTestEnsemble({ size, seed, durable, valueEncoding: 'utf8' }) as Promise<Ensemble>
 
-const createWith = (seed: number, limits: Partial<MemberLimits>): Promise<Ensemble> =>
-  TestEnsemble.create({ size: 3, seed, durable: true, valueEncoding: 'utf8' }, { limits })
+const createWith = (seed: number, limits: Partial<MemberLimits>, voters?: 3): Promise<Ensemble> =>
+  TestEnsemble.create({ size: 3, seed, durable: true, valueEncoding: 'utf8', voters }, { limits })
+
+const oftenCheckpoints = { checkpointEntries: 5, checkpointShare: 0 }
+
+/** One voter is gone, and the two others differ: the fault is in a checkpoint before an entry shows it. */
+async function doubtFromCheckpoint(ensemble: Ensemble) {
+  const [leader, wrong, gone] = leaderFirst(ensemble.coords)
+  ensemble.crash(gone)
+  await ensemble.until(leader.create('/a', ''))
+  const state = ensemble.members().find(({ self }) => self.id === wrong.member.id)?.state
+  Object.assign(state?.tree.find('/a') ?? {}, { version: 7 })
+  for (let count = 0; count < 20; count += 1) await ensemble.until(leader.create(`/n${count}`, ''))
+  await ensemble.advance(1000)
+  await ensemble.until(leader.setData('/a', ''))
+  await ensemble.advance(1000)
+  assert.deepEqual([wrong.explain().noLeader, leader.explain().noLeader], ['doubtful', 'doubtful'])
+  return { leader, wrong, gone }
+}
 
 describe('a member whose state is not that of the others', () => {
   const folder = folderFor('all')
@@ -30,7 +44,7 @@ describe('a member whose state is not that of the others', () => {
   for (const role of ['follower', 'leader']) {
     it(`SY19: is told, serves nobody, is repaired, and goes on with its sessions and watches: a ${role}`, async () => {
       await using ensemble = await create(71)
-      const wrong = inRole(role, ensemble)
+      const wrong = (role === 'leader' ? leaderOf : followerOf)(ensemble.coords)
       const sound = ensemble.coords.find((coord) => coord !== wrong) as Coord<string>
       await ensemble.until(sound.create('/a', 'before'))
       await ensemble.until(wrong.sync())
@@ -88,23 +102,9 @@ describe('a member whose state is not that of the others', () => {
 
   it('stays in doubt over a restart while the other voter stands still, whatever an observer reports', async () => {
     for (let pausedAtMs = 0; pausedAtMs <= 2000; pausedAtMs += 400) {
-      const options = { size: 3, seed: 75, durable: true, valueEncoding: 'utf8', voters: 3 } as const
-      await using ensemble = (await TestEnsemble.create(options, {
-        limits: { checkpointEntries: 5, checkpointShare: 0 },
-      })) as Ensemble
+      await using ensemble = await createWith(75, oftenCheckpoints, 3)
       await ensemble.join({ role: 'observer' })
-      const [wrong, leader] = [inRole('follower', ensemble), inRole('leader', ensemble)]
-      const [gone] = ensemble.coords.filter((coord) => ![wrong, leader].includes(coord))
-      ensemble.crash(gone as Coord<string>)
-      await ensemble.until(leader.create('/a', ''))
-      // The fault is in the checkpoint before an entry meets it.
-      const state = ensemble.members().find(({ self }) => self.id === wrong.member.id)?.state
-      Object.assign(state?.tree.find('/a') ?? {}, { version: 7 })
-      for (let index = 0; index < 20; index += 1) await ensemble.until(leader.create(`/n-${index}`, ''))
-      await ensemble.advance(1000)
-      await ensemble.until(leader.setData('/a', ''))
-      await ensemble.advance(1000)
-      assert.deepEqual([wrong.explain().noLeader, leader.explain().noLeader], ['doubtful', 'doubtful'])
+      const { leader, wrong } = await doubtFromCheckpoint(ensemble)
       const names = [wrong, leader].map((coord) => coord.member.name)
       for (const coord of [leader, wrong]) ensemble.crash(coord)
       for (const coord of [wrong, leader]) ensemble.restart(coord).catch(() => {})
@@ -203,7 +203,7 @@ describe('a member whose state is not that of the others', () => {
   })
 
   it('lets a voter decide that lacks entries from before the checkpoint', async () => {
-    await using ensemble = await createWith(75, { checkpointEntries: 5, checkpointShare: 0 })
+    await using ensemble = await createWith(75, oftenCheckpoints)
     const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
     for (let count = 0; count < 20; count += 1) await ensemble.until(leader.create(`/n${count}`, ''))
@@ -220,18 +220,8 @@ describe('a member whose state is not that of the others', () => {
   })
 
   it('stays in doubt after a restart, and sends no snapshot', async () => {
-    await using ensemble = await createWith(75, { checkpointEntries: 5, checkpointShare: 0 })
-    const [leader, wrong, gone] = leaderFirst(ensemble.coords)
-    ensemble.crash(gone)
-    await ensemble.until(leader.create('/a', ''))
-    // The fault is in its checkpoint before an entry shows it.
-    const state = ensemble.members().find(({ self }) => self.id === wrong.member.id)?.state
-    Object.assign(state?.tree.find('/a') ?? {}, { version: 7 })
-    for (let count = 0; count < 20; count += 1) await ensemble.until(leader.create(`/n${count}`, ''))
-    await ensemble.advance(1000)
-    await ensemble.until(leader.setData('/a', ''))
-    await ensemble.advance(1000)
-    assert.deepEqual([wrong.explain().noLeader, leader.explain().noLeader], ['doubtful', 'doubtful'])
+    await using ensemble = await createWith(75, oftenCheckpoints)
+    const { leader, wrong, gone } = await doubtFromCheckpoint(ensemble)
     for (const coord of [leader, wrong]) ensemble.crash(coord)
     for (const coord of [wrong, gone]) void ensemble.restart(coord).catch(() => {})
     for (let ms = 0; ms < 10_000; ms += 100) {
@@ -261,7 +251,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('exports no snapshot of it', async () => {
     await using ensemble = await create(73)
-    const wrong = inRole('follower', ensemble)
+    const wrong = followerOf(ensemble.coords)
     const member = ensemble.members().find(({ self }) => self.id === wrong.member.id) as Member
     const file = folder.at('wrong.snapshot')
     const source = await member.snapshotSource(undefined)
@@ -271,7 +261,7 @@ describe('a member whose state is not that of the others', () => {
       })
     })
     diverge(ensemble, wrong)
-    await ensemble.until(inRole('leader', ensemble).create('/a', ''))
+    await ensemble.until(leaderOf(ensemble.coords).create('/a', ''))
     await ensemble.advance(2000)
     assert.equal(await told, false)
     await assert.rejects(writeSnapshotFile(file, { ...source, isSound: () => false }), {
@@ -285,7 +275,7 @@ describe('a member whose state is not that of the others', () => {
 
   it('does not find the wrong state in its own store again', async () => {
     await using ensemble = await create(74, 3, true)
-    const wrong = inRole('follower', ensemble)
+    const wrong = followerOf(ensemble.coords)
     const checkpoints: unknown[] = []
     const note = (message: unknown): void => {
       const { member, type } = message as { readonly member: { readonly id: string }; readonly type: string }
@@ -294,7 +284,7 @@ describe('a member whose state is not that of the others', () => {
     subscribe('embedded-coord:storage', note)
     await ensemble.until(wrong.create('/before', ''))
     diverge(ensemble, wrong)
-    await ensemble.until(inRole('leader', ensemble).create('/a', ''))
+    await ensemble.until(leaderOf(ensemble.coords).create('/a', ''))
     await ensemble.advance(2000)
     assert.equal(await wrong.exists('/wrong'), undefined)
     unsubscribe('embedded-coord:storage', note)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
-import { followerOf, leaderOf, warningsOf } from '../coords.ts'
+import { followerOf, leaderFirst, warningsOf } from '../coords.ts'
 
 function observe(coord: Coord<string>): { readonly warnings: string[]; readonly states: string[] } {
   const states: string[] = []
@@ -13,9 +13,8 @@ function observe(coord: Coord<string>): { readonly warnings: string[]; readonly 
 describe('faults of a test ensemble', () => {
   it('a slow direction delays what goes that way, until it heals', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3, valueEncoding: 'utf8' })
-    const [a, b, c] = ensemble.coords
-    const leader = leaderOf(ensemble.coords)
-    for (const other of [a, b, c]) if (other !== leader) ensemble.delay(leader, other, { min: 300, max: 300 })
+    const [leader, ...others] = leaderFirst(ensemble.coords)
+    for (const other of others) ensemble.delay(leader, other, { min: 300, max: 300 })
     const begun = ensemble.now
     await ensemble.until(leader.create('/slow'))
     assert.ok(ensemble.now - begun >= 300, `${ensemble.now - begun} ms`)
@@ -28,8 +27,7 @@ describe('faults of a test ensemble', () => {
 
   it('a machine that vanishes is noticed by its silence', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 4, valueEncoding: 'utf8' })
-    const leader = leaderOf(ensemble.coords)
-    const other = followerOf(ensemble.coords)
+    const [leader, other] = leaderFirst(ensemble.coords)
     const begun = ensemble.now
     ensemble.crash(leader, { silently: true })
     await ensemble.advance(1_000)
@@ -45,21 +43,18 @@ describe('faults of a test ensemble', () => {
 
   it('a member whose link to the leader is broken for good keeps its session, by way of a voter that reaches both', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 6, valueEncoding: 'utf8' })
-    const leader = leaderOf(ensemble.coords)
-    const cut = followerOf(ensemble.coords)
-    const between = ensemble.coords.find((coord) => coord !== leader && coord !== cut)
+    const [leader, cut, between] = leaderFirst(ensemble.coords)
     await ensemble.until(cut.create('/mine', undefined, { mode: 'ephemeral' }))
     ensemble.partition([cut], [leader])
     await ensemble.advance(60_000)
-    assert.equal(between?.member.role, 'leader')
+    assert.equal(between.member.role, 'leader')
     for (const coord of ensemble.coords) assert.ok(await ensemble.until(coord.exists('/mine')))
     await ensemble.until(cut.setData('/mine', 'still here'))
   })
 
   it('a connection of which only one end knows that it is broken is given up', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 5, valueEncoding: 'utf8' })
-    const leader = leaderOf(ensemble.coords)
-    const follower = followerOf(ensemble.coords)
+    const [leader, follower] = leaderFirst(ensemble.coords)
     ensemble.reset(leader, follower, { unnoticed: true })
     ensemble.reset(follower, leader, { unnoticed: true })
     await ensemble.advance(5_000)
@@ -71,8 +66,7 @@ describe('faults of a test ensemble', () => {
   for (const error of ['written', 'lost'] as const) {
     it(`a member whose sync fails (${error}) reads back what is there, and goes on with the same session`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 6, durable: true, valueEncoding: 'utf8' })
-      const follower = followerOf(ensemble.coords)
-      const leader = leaderOf(ensemble.coords)
+      const [leader, follower] = leaderFirst(ensemble.coords)
       const { id } = follower.member
       await ensemble.until(follower.create('/mine', undefined, { mode: 'ephemeral' }))
       const { warnings, states } = observe(follower)
@@ -91,8 +85,7 @@ describe('faults of a test ensemble', () => {
 
   it('a leader whose sync fails hands over, and follows', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 9, durable: true, valueEncoding: 'utf8' })
-    const leader = leaderOf(ensemble.coords)
-    const follower = followerOf(ensemble.coords)
+    const [leader, follower] = leaderFirst(ensemble.coords)
     ensemble.failNextCommit(leader)
     await ensemble.until(follower.create('/kept'))
     await ensemble.advance(3_000)
@@ -103,8 +96,7 @@ describe('faults of a test ensemble', () => {
 
   it('LG7: a member whose disk is full takes part in nothing, and comes back once there is space', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, durable: true, valueEncoding: 'utf8' })
-    const follower = followerOf(ensemble.coords)
-    const leader = leaderOf(ensemble.coords)
+    const [leader, follower] = leaderFirst(ensemble.coords)
     const { states } = observe(follower)
     ensemble.fillDisk(follower)
     await ensemble.until(leader.create('/kept'))
@@ -119,8 +111,7 @@ describe('faults of a test ensemble', () => {
 
   it('a member whose store fails again and again comes back less and less often', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 8, durable: true, valueEncoding: 'utf8' })
-    const follower = followerOf(ensemble.coords)
-    const leader = leaderOf(ensemble.coords)
+    const [leader, follower] = leaderFirst(ensemble.coords)
     let returns = 0
     follower.on('state', (state) => {
       if (state !== 'connected') return
@@ -136,8 +127,7 @@ describe('faults of a test ensemble', () => {
 
   it('watches see every change once over a disk that fails', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 11, durable: true, valueEncoding: 'utf8' })
-    const follower = followerOf(ensemble.coords)
-    const leader = leaderOf(ensemble.coords)
+    const [leader, follower] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/watched', '0'))
     const seen: string[] = []
     await ensemble.until(follower.addWatch('/watched', 'persistent', ({ type, zxid }) => seen.push(`${type} ${zxid}`)))
@@ -158,17 +148,14 @@ describe('faults of a test ensemble', () => {
       valueEncoding: 'utf8',
       networkDelayMs: { min: 1, max: 1 },
     })
-    const leader = leaderOf(ensemble.coords)
-    const asker = followerOf(ensemble.coords)
-    const others = ensemble.coords.filter((coord) => coord !== asker)
-    const third = others.find((coord) => coord !== leader) as typeof asker
+    const [leader, asker, third] = leaderFirst(ensemble.coords)
     await ensemble.until(asker.create('/first'))
     await ensemble.advance(1000)
     // The commit waits for the leader's disk: the third member sees it later.
     ensemble.slowDisk(leader, 20)
     const asking = asker.create('/kept').catch(() => {})
     await ensemble.advance(1.5)
-    ensemble.partition([asker], others)
+    ensemble.partition([asker], [leader, third])
     assert.equal(await third.exists('/kept'), undefined)
     await ensemble.advance(50)
     assert.ok(await third.exists('/kept'))

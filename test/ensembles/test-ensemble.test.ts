@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import * as recipes from '../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
+import { followerOf, leaderFirst } from '../coords.ts'
 
 describe('createTestEnsemble', () => {
   it('founds three members that share one tree', async () => {
@@ -17,15 +18,11 @@ describe('createTestEnsemble', () => {
 
   it('expires the session of a member that is cut off, and ends it there no later', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, valueEncoding: 'utf8' })
-    const follower = ensemble.coords.find((coord) => coord.member.role === 'follower')
-    const others = ensemble.coords.filter((coord) => coord !== follower)
-    assert.ok(follower !== undefined)
-    const [other] = others
-    assert.ok(other !== undefined)
+    const [leader, follower, other] = leaderFirst(ensemble.coords)
     await follower.create('/worker', 'me', { mode: 'ephemeral' })
     const states: string[] = []
     follower.on('state', (next) => states.push(`${next} ${ensemble.now}`))
-    ensemble.partition([follower], others)
+    ensemble.partition([follower], [leader, other])
     await ensemble.advance(9_000)
     assert.ok((await other.exists('/worker')) !== undefined)
     await ensemble.advance(15_000)
@@ -57,8 +54,7 @@ describe('the delay of the network', () => {
   it('is a number or a range', async () => {
     for (const networkDelayMs of [5, { min: 5, max: 5 }]) {
       await using ensemble = await createTestEnsemble({ networkDelayMs })
-      const follower = ensemble.coords.find((coord) => coord.member.role === 'follower')
-      assert.ok(follower !== undefined)
+      const follower = followerOf(ensemble.coords)
       const before = ensemble.now
       await ensemble.until(follower.sync())
       assert.equal(ensemble.now - before, 10)

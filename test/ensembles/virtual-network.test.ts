@@ -5,6 +5,7 @@ import type { Connection } from '../../lib/ports/transport.ts'
 import { VirtualProcess } from '../../lib/testing/process.ts'
 import { Scheduler } from '../../lib/testing/scheduler.ts'
 import { VirtualNetwork } from '../../lib/testing/virtual-network.ts'
+import type { TestWith } from '../with-fixture.ts'
 import { HostileTransport, type Misdeed } from '../world/hostile-transport.ts'
 
 const limits = { frameBytesMax: 100, dialTimeoutMs: 1_000 }
@@ -43,17 +44,20 @@ class Fixture {
     connection.open({ frame: () => {}, closed: (reason) => this.closed.push(`a: ${reason}`) })
     return connection
   }
-
-  async connect(): Promise<Connection> {
-    await this.listen()
-    return this.dial()
-  }
 }
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 const send = (connection: Connection, list: readonly number[]): void => {
   for (const number of list) connection.send(Uint8Array.of(number))
 }
+
+/** A test with a connection from `a` to `b`. */
+const test: TestWith<[Fixture, Connection]> = (title, run) =>
+  it(title, async () => {
+    const fixture = new Fixture()
+    await fixture.listen()
+    await run(fixture, await fixture.dial())
+  })
 
 describe('the virtual network', () => {
   it('lets go of the signal of a dial that has ended, and makes no connection once it was aborted', async () => {
@@ -78,16 +82,13 @@ describe('the virtual network', () => {
     assert.equal(network.connections.size, before)
   })
 
-  it('keeps the order, whatever each frame takes', async () => {
-    const fixture = new Fixture()
-    send(await fixture.connect(), numbers(50))
+  test('keeps the order, whatever each frame takes', async (fixture, connection) => {
+    send(connection, numbers(50))
     await fixture.scheduler.advance(10)
     assert.deepEqual(fixture.received, numbers(50))
   })
 
-  it('lets wait what is sent into a partition, which may be cut twice', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('lets wait what is sent into a partition, which may be cut twice', async (fixture, connection) => {
     fixture.network.block('a', 'b')
     fixture.network.block('a', 'b')
     send(connection, [1, 2])
@@ -100,9 +101,7 @@ describe('the virtual network', () => {
     assert.deepEqual(fixture.received, [1, 2])
   })
 
-  it('takes its time where a link is narrow', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('takes its time where a link is narrow', async (fixture, connection) => {
     fixture.network.narrow('a', 'b', 0.01)
     send(connection, [1, 2, 3])
     await fixture.scheduler.advance(150)
@@ -113,9 +112,7 @@ describe('the virtual network', () => {
     assert.equal(connection.bufferedBytes, 0)
   })
 
-  it('lets go at once what a narrow link held up when it is wide again', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('lets go at once what a narrow link held up when it is wide again', async (fixture, connection) => {
     fixture.network.narrow('a', 'b', 0.000_01)
     send(connection, [1, 2, 3])
     await fixture.scheduler.advance(1_000)
@@ -125,18 +122,14 @@ describe('the virtual network', () => {
     assert.deepEqual(fixture.received, [1, 2, 3])
   })
 
-  it('closes a connection that gets too large a frame', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('closes a connection that gets too large a frame', async (fixture, connection) => {
     connection.send(new Uint8Array(101))
     await fixture.scheduler.advance(20)
     assert.match(fixture.closed.join(), /b: a frame of 101 bytes/)
     assert.match(fixture.closed.join(), /a: closed by the other side/)
   })
 
-  it('tells one end alone of half a reset, and nothing gets through any more', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('tells one end alone of half a reset, and nothing gets through any more', async (fixture, connection) => {
     fixture.network.resetHalf(fixture.b, fixture.a)
     send(connection, [1])
     await fixture.scheduler.advance(100)
@@ -144,9 +137,7 @@ describe('the virtual network', () => {
     assert.deepEqual(fixture.closed, ['b: reset'])
   })
 
-  it('is silent about a machine that vanishes', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('is silent about a machine that vanishes', async (fixture, connection) => {
     fixture.b.kill()
     fixture.network.abandon(fixture.b, true)
     send(connection, [1])
@@ -157,9 +148,7 @@ describe('the virtual network', () => {
     assert.deepEqual(fixture.closed, ['a: given up'])
   })
 
-  it('loses, repeats and reorders where it is hostile, and counts', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('loses, repeats and reorders where it is hostile, and counts', async (fixture, connection) => {
     fixture.hostile.antagonize('a', 'b', { lose: 0.1, repeat: 0.1, reorder: 0.1, intrude: 0 })
     send(connection, numbers(100))
     await fixture.scheduler.advance(1_000)
@@ -172,9 +161,7 @@ describe('the virtual network', () => {
     )
   })
 
-  it('lets bytes of an old connection come out of a new one where it is hostile', async () => {
-    const fixture = new Fixture()
-    const connection = await fixture.connect()
+  test('lets bytes of an old connection come out of a new one where it is hostile', async (fixture, connection) => {
     fixture.hostile.antagonize('a', 'b', { lose: 0, repeat: 0, reorder: 0, intrude: 1 })
     send(connection, [7])
     await fixture.scheduler.advance(10)

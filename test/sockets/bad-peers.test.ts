@@ -248,6 +248,20 @@ function frameOf(tag: number, sequence: number, ...bytes: number[]): Uint8Array 
   return frame
 }
 
+/** A stranger that sends this at once, and is dropped. */
+const afterUpgrade = (message: () => string | Uint8Array) => async (port: number) => {
+  const socket = await upgrade(port)
+  socket.send(message())
+  await closed(socket)
+}
+
+/** The same after a handshake. */
+const afterHandshake = (frames: (tag: number) => readonly Uint8Array[]) => async (port: number) => {
+  const { socket, tag } = await greet(port)
+  for (const frame of frames(tag)) socket.send(frame)
+  await closed(socket)
+}
+
 describe('members keep serving when a stranger', () => {
   const attacks: Readonly<Record<string, (port: number) => Promise<void>>> = {
     'asks in HTTP': async (port) => {
@@ -262,26 +276,12 @@ describe('members keep serving when a stranger', () => {
       const [error] = (await once(socket, 'error')) as [Error]
       assert.match(error.message, /400/)
     },
-    'sends no handshake after the upgrade but garbage': async (port) => {
-      const socket = await upgrade(port)
-      socket.send(crypto.getRandomValues(new Uint8Array(1000)))
-      await closed(socket)
-    },
-    'sends text after the upgrade': async (port) => {
-      const socket = await upgrade(port)
-      socket.send('hello')
-      await closed(socket)
-    },
-    'sends a handshake that is too long': async (port) => {
-      const socket = await upgrade(port)
-      socket.send(new Uint8Array(5000))
-      await closed(socket)
-    },
-    'sends a frame that is too large': async (port) => {
-      const socket = await upgrade(port)
-      socket.send(new Uint8Array(9 * 1024 * 1024))
-      await closed(socket)
-    },
+    'sends no handshake after the upgrade but garbage': afterUpgrade(() =>
+      crypto.getRandomValues(new Uint8Array(1000)),
+    ),
+    'sends text after the upgrade': afterUpgrade(() => 'hello'),
+    'sends a handshake that is too long': afterUpgrade(() => new Uint8Array(5000)),
+    'sends a frame that is too large': afterUpgrade(() => new Uint8Array(9 * 1024 * 1024)),
     'proves another secret': async (port) => {
       const { socket } = await greet(port, new Secret('guessed'))
       await closed(socket)
@@ -321,33 +321,16 @@ describe('members keep serving when a stranger', () => {
       clearInterval(timer)
       assert.ok(socket.bytesWritten < 4 * 1024 * 1024, `read ${socket.bytesWritten} bytes`)
     },
-    'passes the handshake and sends a frame without a header': async (port) => {
-      const { socket } = await greet(port)
-      socket.send(new Uint8Array(3))
-      await closed(socket)
-    },
-    'passes the handshake and sends a frame of another link': async (port) => {
-      const { socket, tag } = await greet(port)
-      socket.send(frameOf(tag ^ 1, 0))
-      await closed(socket)
-    },
-    'passes the handshake and leaves out a frame': async (port) => {
-      const { socket, tag } = await greet(port)
-      socket.send(frameOf(tag, 0))
-      socket.send(frameOf(tag, 2))
-      await closed(socket)
-    },
-    'passes the handshake and sends a message that cannot be read': async (port) => {
-      const { socket, tag } = await greet(port)
-      socket.send(frameOf(tag, 0, 0xff, 0xff, 0xff))
-      await closed(socket)
-    },
-    'passes the handshake and sends a frame that is too large': async (port) => {
-      const { socket, tag } = await greet(port)
-      socket.send(frameOf(tag, 0))
-      socket.send(new Uint8Array(9 * 1024 * 1024))
-      await closed(socket)
-    },
+    'passes the handshake and sends a frame without a header': afterHandshake(() => [new Uint8Array(3)]),
+    'passes the handshake and sends a frame of another link': afterHandshake((tag) => [frameOf(tag ^ 1, 0)]),
+    'passes the handshake and leaves out a frame': afterHandshake((tag) => [frameOf(tag, 0), frameOf(tag, 2)]),
+    'passes the handshake and sends a message that cannot be read': afterHandshake((tag) => [
+      frameOf(tag, 0, 0xff, 0xff, 0xff),
+    ]),
+    'passes the handshake and sends a frame that is too large': afterHandshake((tag) => [
+      frameOf(tag, 0),
+      new Uint8Array(9 * 1024 * 1024),
+    ]),
   }
 
   test('does any of these', async (world) => {

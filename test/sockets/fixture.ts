@@ -3,13 +3,11 @@
  * waits for conditions instead of times.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, CoordError, type ErrorCode, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { reasonOf } from '../outcomes.ts'
+import { TempFolder } from '../temp-folder.ts'
 import type { TestWith } from '../with-fixture.ts'
 import { testWith } from '../with-fixture.ts'
 
@@ -48,7 +46,7 @@ export function founders(ports: readonly number[], options: JoinOptions = {}): J
 /** Coords and folders that go after the test, whatever its outcome. */
 export class World implements AsyncDisposable {
   readonly #coords: Coord<unknown>[] = []
-  readonly #folders: string[] = []
+  readonly #folders: TempFolder[] = []
   readonly #deferred: (() => unknown)[] = []
 
   async join(options?: JoinOptions): Promise<Coord> {
@@ -68,15 +66,15 @@ export class World implements AsyncDisposable {
   }
 
   folder(): string {
-    const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-'))
+    const folder = new TempFolder()
     this.#folders.push(folder)
-    return folder
+    return folder.path
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#coords.map((coord) => coord.close({ timeoutMs: 200 })))
     for (const end of this.#deferred) end()
-    for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
+    for (const folder of this.#folders) folder[Symbol.dispose]()
   }
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, founders, rejectsWith, World } from './fixture.ts'
+import { addressAt, founders, rejectsWith, test } from './fixture.ts'
 
 /** Each with its port, its own address and that of all. */
 async function three(optionsOf: (address: string, all: readonly string[]) => JoinOptions): Promise<JoinOptions[]> {
@@ -52,8 +52,7 @@ describe('joining', () => {
     assert.match(heard.join(), new RegExp(`nothing listens.*${other}.*peers does not list this process, .*:${own}/`))
   })
 
-  it('goes through a process that is no founder either, and waits for one', async () => {
-    await using world = new World()
+  test('goes through a process that is no founder either, and waits for one', async (world) => {
     const [founder, between, last] = (await freePorts(3)) as [number, number, number]
     const joining = [
       world.join({ listen: { port: last }, peers: [addressAt(between)] }),
@@ -68,8 +67,7 @@ describe('joining', () => {
     )
   })
 
-  it('waits for founders that are not there yet', async () => {
-    await using world = new World()
+  test('waits for founders that are not there yet', async (world) => {
     const ports = await freePorts(4)
     const joiner = world.join({ listen: { port: ports[3] as number }, peers: ports.slice(0, 3).map(addressAt) })
     await Promise.all(founders(ports.slice(0, 3)).map((options) => world.join(options)))

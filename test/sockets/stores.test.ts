@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { MemoryLevel } from 'memory-level'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
-import type { Coord, JoinOptions } from '../../lib/index.ts'
+import type { Coord } from '../../lib/index.ts'
 import type { Storage } from '../../lib/ports/storage.ts'
 import { memoryStorage } from '../../lib/testing/index.ts'
 import { freePorts } from '../free-ports.ts'
-import { addressAt, followersOf, founders, rejectsWith, test, until, World } from './fixture.ts'
+import { addressAt, followersOf, founders, rejectsWith, test, until, type World } from './fixture.ts'
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
@@ -125,30 +125,28 @@ describe('a durable member', () => {
   })
 
   for (const lost of [/^CURRENT$/, /^MANIFEST-/, /^\d+\.(?:log|ldb)$/]) {
-    it(`LG11: that lost the files ${lost} of its database is repaired by the others under a fresh id`, async () => {
-      await expectRepaired(
-        (folder) => new ClassicLevel(folder),
-        (folder) => {
-          for (const file of readdirSync(folder)) if (lost.test(file)) rmSync(join(folder, file))
-        },
-      )
+    test(`LG11: that lost the files ${lost} of its database is repaired by the others under a fresh id`, async (world) => {
+      const { folder, before, restart } = await oneOfThreeDown(world, 5, 'x')
+      for (const file of readdirSync(folder)) if (lost.test(file)) rmSync(join(folder, file))
+      const back = await restart()
+      assert.notEqual(back.member.id, before)
+      await back.sync()
+      assert.equal((await back.getChildren('/')).children.length, 6)
+      await until('its seat', () => back.member.members.some(({ id, voter }) => id === back.member.id && voter), 60_000)
+      // Its store is whole again: it starts from it.
+      const { id } = back.member
+      await back.close()
+      assert.equal((await restart()).member.id, id)
     }).timeout(120_000)
   }
 
   test('LG9: whose database lost the end of its log, which had been synced, is told by the others, and begins anew', async (world) => {
-    const options = founders(await freePorts(3)).map((one) => ({ ...one, folder: world.folder() }))
-    const start = ({ folder, ...one }: (typeof options)[number]): Promise<Coord> =>
-      world.join({ ...one, storage: new ClassicLevel(folder) })
-    const coords = await Promise.all(options.map(start))
-    for (let index = 0; index < 30; index += 1) await coords[0]?.create(`/n-${index}`, text('x'.repeat(200)))
-    const [one] = options as [(typeof options)[number]]
-    const before = (coords[0] as Coord).member.id
-    await coords[0]?.close()
-    const [log] = readdirSync(one.folder).filter((file) => /^\d+\.log$/.test(file)) as [string]
-    const file = join(one.folder, log)
+    const { folder, before, restart } = await oneOfThreeDown(world, 30, 'x'.repeat(200))
+    const [log] = readdirSync(folder).filter((file) => /^\d+\.log$/.test(file)) as [string]
+    const file = join(folder, log)
     // The rest is valid by itself: an earlier state.
     truncateSync(file, Math.floor(statSync(file).size / 2))
-    const back = await start(one)
+    const back = await restart()
     await until('a fresh id', () => back.member.id !== before && back.state === 'connected', 60_000)
     await until('its seat', () => back.member.members.some(({ id, voter }) => id === back.member.id && voter), 60_000)
     await back.sync()
@@ -245,31 +243,17 @@ describe('a member over a database that forgets', () => {
   })
 })
 
-/** One of three loses what `damage` takes while it is down: it comes back as another one, with everything, and stays so. */
-async function expectRepaired(
-  storageIn: (folder: string) => JoinOptions['storage'],
-  damage: (folder: string) => void,
-): Promise<void> {
-  await using world = new World()
-  const options = founders(await freePorts(3)).map((one) => ({ ...one, folder: world.folder() }))
-  const start = ({ folder, ...one }: (typeof options)[number]): Promise<Coord> =>
-    world.join({ ...one, storage: storageIn(folder) })
-  const coords = await Promise.all(options.map(start))
-  for (let index = 0; index < 5; index += 1) await coords[0]?.create(`/n-${index}`, text('x'))
-  const [first] = options as [(typeof options)[number]]
-  const before = (coords[0] as Coord).member.id
-  await coords[0]?.close()
-  damage(first.folder)
-  const back = await start(first)
-  assert.notEqual(back.member.id, before)
-  await back.sync()
-  assert.equal((await back.getChildren('/')).children.length, 6)
-  await until('its seat', () => back.member.members.some(({ id, voter }) => id === back.member.id && voter), 60_000)
-  // Its store is whole again: it starts from it.
-  const { id } = back.member
-  await back.close()
-  const again = await start(first)
-  assert.equal(again.member.id, id)
+/** The first of three durable members has written `count` nodes, and is closed. `before`: the id that it had. */
+async function oneOfThreeDown(world: World, count: number, data: string) {
+  const options = founders(await freePorts(3))
+  const folders = options.map(() => world.folder())
+  const start = (index: number): Promise<Coord> =>
+    world.join({ ...options[index], storage: new ClassicLevel(folders[index] as string) })
+  const [first] = await Promise.all([start(0), start(1), start(2)])
+  for (let index = 0; index < count; index += 1) await first.create(`/n-${index}`, text(data))
+  const before = first.member.id
+  await first.close()
+  return { folder: folders[0] as string, before, restart: () => start(0) }
 }
 
 /** Changes a byte in the middle of the largest entry. */

@@ -11,24 +11,17 @@ async function lonely(options: JoinOptions = {}): Promise<JoinOptions> {
   return { listen: { port: ports[0] as number }, peers: ports.map(addressAt), waitFor: 'start', ...options }
 }
 
-interface Gated {
-  readonly coords: readonly Coord[]
-  readonly leader: Coord
-  readonly cutLeader: () => void
-  readonly heal: () => void
-}
-
 /** Three members whose network can be cut. */
-async function gated(world: World, options: JoinOptions): Promise<Gated> {
+async function gated(world: World, options: JoinOptions) {
   const ports = await freePorts(3)
   const gates = ports.map((port) => new Gate(port))
   const joining = founders(ports, options).map((each, index) =>
-    world.join({ ...each, listen: undefined, transport: gates[index] }),
+    world.join({ ...each, listen: undefined, transport: gates[index]?.transport }),
   )
   const coords = await Promise.all(joining)
   const leader = await until('there is a leader', () => leaderOf(coords))
   const gate = gates[coords.indexOf(leader)] as Gate
-  return { coords, leader, cutLeader: () => gate.cut(), heal: () => gate.heal() }
+  return { coords, leader, gate }
 }
 
 describe("waitFor: 'start'", () => {
@@ -88,9 +81,9 @@ describe('calls without a quorum', () => {
 
 describe('a leader that is cut off', () => {
   test('is suspended; what it had sent is COORD_CONNECTION_LOSS, what it had not COORD_NO_QUORUM', async (world) => {
-    const { leader, cutLeader, heal } = await gated(world, { requestTimeoutMs: 2500, sessionTimeoutMs: 30_000 })
+    const { leader, gate } = await gated(world, { requestTimeoutMs: 2500, sessionTimeoutMs: 30_000 })
     await leader.create('/a')
-    cutLeader()
+    gate.cut()
     const sent = leader.create('/sent')
     const lost = rejectsWith('COORD_CONNECTION_LOSS', sent)
     await until('it notices', () => leader.state === 'suspended')
@@ -98,25 +91,25 @@ describe('a leader that is cut off', () => {
     const notSent = rejectsWith('COORD_NO_QUORUM', unsent)
     assert.equal((await lost).retryable, false)
     assert.equal((await notSent).retryable, true)
-    heal()
+    gate.heal()
     await until('it is back', () => leader.state === 'connected')
     assert.equal(await leader.exists('/unsent'), undefined)
     await leader.create('/after')
   })
 
   test('gets its session back in time, and everything it was asked is done once', async (world) => {
-    const { leader, cutLeader, heal, coords } = await gated(world, { sessionTimeoutMs: 30_000 })
+    const { leader, gate, coords } = await gated(world, { sessionTimeoutMs: 30_000 })
     await leader.create('/a')
     const { id } = leader.session
     const states: string[] = []
     leader.on('state', (next) => states.push(next))
-    cutLeader()
+    gate.cut()
     const mode = { mode: 'persistent-sequential' } as const
     const before = Array.from({ length: 20 }, () => leader.create('/a/before-', undefined, mode))
     await until('it notices', () => leader.state === 'suspended')
     await until('another leads', () => coords.some((coord) => coord !== leader && coord.member.role === 'leader'))
     const after = Array.from({ length: 20 }, () => leader.create('/a/after-', undefined, mode))
-    heal()
+    gate.heal()
     const paths = await Promise.all([...before, ...after])
     assert.equal(leader.session.id, id)
     assert.deepEqual(states, ['suspended', 'connected'])
@@ -131,13 +124,13 @@ describe('a leader that is cut off', () => {
   })
 
   test('loses its session after the timeout; its client opens another one by itself', async (world) => {
-    const { leader, cutLeader, heal, coords } = await gated(world, { sessionTimeoutMs: 1500, requestTimeoutMs: 20_000 })
+    const { leader, gate, coords } = await gated(world, { sessionTimeoutMs: 1500, requestTimeoutMs: 20_000 })
     await leader.create('/here', undefined, { mode: 'ephemeral' })
     const own = await leader.openSession()
     const lostSession = leader.session
     const states: string[] = []
     leader.on('state', (next) => states.push(next))
-    cutLeader()
+    gate.cut()
     const sent = rejectsWith('COORD_CONNECTION_LOSS', leader.create('/sent'))
     await until('it is suspended', () => leader.state === 'suspended')
     const unsent = rejectsWith('COORD_NO_QUORUM', leader.create('/unsent'))
@@ -149,7 +142,7 @@ describe('a leader that is cut off', () => {
     await until('the others gave its nodes away', async () => (await other.exists('/here')) === undefined)
     // A call of the client waits for the new session.
     const creating = leader.create('/new')
-    heal()
+    gate.heal()
     assert.equal(await creating, '/new')
     assert.deepEqual(states, ['suspended', 'lost', 'connected'])
     assert.notEqual(leader.session.id, lostSession.id)

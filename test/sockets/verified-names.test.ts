@@ -4,17 +4,10 @@ import type { TlsOptions } from '../../adapters/transport-websocket/index.ts'
 import type { Coord, JoinOptions } from '../../lib/index.ts'
 import { byCommonName, byDnsName } from '../adapters/named-certificates.ts'
 import { freePorts } from '../free-ports.ts'
-import { quick, rejectsWith, until, World } from './fixture.ts'
+import { quick, rejectsWith, test, until, type World } from './fixture.ts'
 
 /** A founder called `orders-1`, and a way to join it. */
-async function founded(
-  world: World,
-  verifyNames: boolean,
-): Promise<{
-  founder: Coord
-  warnings: string[]
-  readonly join: (name: string, tls: TlsOptions, more?: JoinOptions) => Promise<Coord>
-}> {
+async function founded(world: World) {
   const [port, other] = (await freePorts(2)) as [number, number]
   const peers = [`wss://127.0.0.1:${port}`]
   const options = { peers, timing: quick, joinTimeoutMs: 500 }
@@ -23,7 +16,7 @@ async function founded(
     name: 'orders-1',
     listen: { port },
     tls: byCommonName,
-    verifyNames,
+    verifyNames: true,
   })
   const warnings: string[] = []
   founder.member.on('warning', (message) => {
@@ -35,18 +28,16 @@ async function founded(
 }
 
 describe('with verifyNames, a member', () => {
-  it('is accepted under the common name or a DNS name of its certificate', async () => {
-    await using world = new World()
-    const { founder, warnings, join } = await founded(world, true)
+  test('is accepted under the common name or a DNS name of its certificate', async (world) => {
+    const { founder, warnings, join } = await founded(world)
     const second = await join('orders-2', byDnsName, { verifyNames: true, joinTimeoutMs: 15_000 })
     await second.create('/written')
     await until('both know each other', () => founder.member.members.length === 2)
     assert.deepEqual(warnings, [])
   })
 
-  it('is rejected by the others under another name, and both sides say why', async () => {
-    await using world = new World()
-    const { founder, warnings, join } = await founded(world, true)
+  test('is rejected by the others under another name, and both sides say why', async (world) => {
+    const { founder, warnings, join } = await founded(world)
     const names = 'O=Orders, DNS:orders-2, IP Address:127.0.0.1'
     const reason = `the certificate is not made out for "orders-9", but for ${names}`
     const error = await rejectsWith('COORD_TIMEOUT', join('orders-9', byDnsName))
@@ -57,8 +48,7 @@ describe('with verifyNames, a member', () => {
     assert.equal(founder.member.members.length, 1)
   })
 
-  it('follows none that has another’s certificate', async () => {
-    await using world = new World()
+  test('follows none that has another’s certificate', async (world) => {
     const [port, other] = (await freePorts(2)) as [number, number]
     const peers = [`wss://127.0.0.1:${port}`]
     await world.join({ name: 'orders-7', listen: { port }, peers, tls: byCommonName, timing: quick })
@@ -67,9 +57,8 @@ describe('with verifyNames, a member', () => {
     await rejectsWith('COORD_TIMEOUT', joining, /the certificate is not made out for "orders-7", but for CN=orders-1/)
   })
 
-  it('does not start with a certificate that the others would reject', async () => {
+  test('does not start with a certificate that the others would reject', async (world) => {
     const text = /made out for CN=orders-1, DNS:localhost, IP Address:127\.0\.0\.1, not for this member, "orders-3"/
-    await using world = new World()
     for (const tls of [byCommonName, () => byCommonName]) {
       const joining = world.join({ name: 'orders-3', listen: { port: 0 }, tls, verifyNames: true })
       await assert.rejects(joining, text)
