@@ -142,22 +142,6 @@ describe('a session that another process takes over', () => {
   })
 })
 
-describe('a session opened over a slow network', () => {
-  it('counts from where it was asked for', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
-    const [leader, c, b] = leaderFirst(ensemble.coords)
-    await ensemble.until(leader.create('/ledger'))
-    for (const one of [leader, b]) ensemble.delay(one, c, { min: 700, max: 700 })
-    const session = await ensemble.until(c.openSession({ timeoutMs: 4_500 }))
-    const first = await ensemble.until(lock(session, '/ledger'))
-    ensemble.partition([c], [leader, b])
-    const next = leader.lock('/ledger')
-    let second: Held | undefined
-    void next.then((held) => (second = held))
-    await watched(ensemble, next, () => first.held && second?.held === true)
-  })
-})
-
 describe('a member alone whose disk hangs', () => {
   it('loses the sessions that hold something with their timeout, and no others', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, durable: true, sessionTimeoutMs: 10_000 })

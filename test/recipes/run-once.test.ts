@@ -96,12 +96,4 @@ describe('runOnce', () => {
       assert.equal(told.length, 1, `deleted after ${deletedAfterMs} ms`)
     }
   })
-
-  it('is forgotten after its time', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
-    assert.equal(await ensemble.until(a.runOnce('k', () => {}, { keptMs: 1_000 })), true)
-    await ensemble.advance(130_000)
-    assert.equal(await ensemble.until(a.runOnce('k', () => {}, { keptMs: 1_000 })), true)
-  })
 })

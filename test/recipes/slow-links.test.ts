@@ -5,26 +5,27 @@ import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
 
 describe('a lock of a member behind slow links', () => {
-  it('is given up in time by a session whose opening took long, and which was never confirmed since', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
-    const [leader, far, near] = leaderFirst(ensemble.coords)
-    await ensemble.until(leader.create('/l'))
-    for (const one of [leader, near]) ensemble.delay(one, far, { min: 700, max: 700 })
-    // The first heartbeat leaves when the lock is held already.
-    const session = await ensemble.until(far.openSession({ timeoutMs: 6000 }))
-    const first = await ensemble.until(lockOf(session, '/l'))
-    ensemble.partition([far], [leader, near])
-    assert.ok(first.held)
-    let second: { readonly held: boolean } | undefined
-    void leader.lock('/l').then((held) => {
-      second = held
+  // With the longer timeout, the first heartbeat leaves when the lock is held already.
+  for (const timeoutMs of [4500, 6000])
+    it(`is given up in time by a session of ${timeoutMs} ms whose opening took long`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
+      const [leader, far, near] = leaderFirst(ensemble.coords)
+      await ensemble.until(leader.create('/l'))
+      for (const one of [leader, near]) ensemble.delay(one, far, { min: 700, max: 700 })
+      const session = await ensemble.until(far.openSession({ timeoutMs }))
+      const first = await ensemble.until(lockOf(session, '/l'))
+      ensemble.partition([far], [leader, near])
+      assert.ok(first.held)
+      let second: { readonly held: boolean } | undefined
+      void leader.lock('/l').then((held) => {
+        second = held
+      })
+      for (let ms = 0; ms < 15_000; ms += 20) {
+        await ensemble.advance(20)
+        assert.ok(!(first.held && second?.held === true), `two holders, ${ms} ms after the cut`)
+      }
+      assert.ok(second?.held)
     })
-    for (let ms = 0; ms < 15_000; ms += 20) {
-      await ensemble.advance(20)
-      assert.ok(!(first.held && second?.held === true), `two holders, ${ms} ms after the cut`)
-    }
-    assert.ok(second?.held)
-  })
 
   it('is had by a waiter that learns from a snapshot alone that the holder has gone', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 5, sessionTimeoutMs: 60_000 })

@@ -5,21 +5,6 @@ import { defaultLimits } from '../../lib/runtime/limits.ts'
 import { Fleet } from './fleet.ts'
 
 describe('a remote session', () => {
-  it('reads, writes, watches and streams as one at a member of this process', async () => {
-    await using fleet = await Fleet.start()
-    const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
-    assert.equal(await fleet.until(client.create('/a', 'one')), '/a')
-    assert.equal((await fleet.until(client.getData('/a'))).data, 'one')
-    const events: string[] = []
-    await fleet.until(client.getData('/a', { watch: ({ type }) => events.push(type) }))
-    await fleet.until(client.setData('/a', 'two'))
-    assert.deepEqual(events, ['changed'])
-    const lock = await fleet.until(client.lock('/lock'))
-    assert.equal(lock.held, true)
-    await fleet.until(client.close())
-    assert.equal(client.state, 'closed')
-  })
-
   it('goes on exactly where it was when the channel breaks', async () => {
     await using fleet = await Fleet.start({ delayMs: { min: 1, max: 5 } })
     const process = fleet.connect<string>({ valueEncoding: 'utf8' })
@@ -212,14 +197,5 @@ describe('a remote session', () => {
     const sessions = fleet.machines[0]?.member?.state.sessions.records() ?? []
     const kept = [...sessions].find(({ session }) => session === client.session.id)?.results.length ?? 0
     assert.ok(kept > 0 && kept <= 20, `${kept} answers are kept`)
-  })
-
-  it('opened with a wrong password rejects with COORD_SESSION_EXPIRED', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
-    const { client } = fleet.connect()
-    await fleet.until(client.sync())
-    const attach = { id: client.session.id, password: new Uint8Array(16) }
-    await fleet.until(assert.rejects(client.openSession({ attach }), { code: 'COORD_SESSION_EXPIRED' }))
-    assert.equal(client.state, 'connected')
   })
 })

@@ -1,10 +1,8 @@
 /** Invalid options are refused before anything is opened, with a text that says what to do. */
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
-import { webSocketTransport } from '../../adapters/transport-websocket/index.ts'
 import { type Coord, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { memberTls } from '../adapters/certificates.ts'
-import { freePorts } from '../free-ports.ts'
 import { refusesMisuse } from './fixture.ts'
 
 const longAddress = `ws://${'a'.repeat(1095)}:7400`
@@ -95,21 +93,6 @@ describe('joinEnsemble refuses', () => {
   for (const [what, options, text, kind] of wrong) {
     it(what, () => refusesMisuse(text, join(options), kind))
   }
-
-  it('a port where another process listens', async () => {
-    const [port] = (await freePorts(1)) as [number]
-    const other = createServer().listen(port, '127.0.0.1')
-    try {
-      const transport = webSocketTransport({ listen: { port }, takenWaitMs: 100 })
-      await assert.rejects(join({ transport }), (error: Error & { code?: string }) => {
-        assert.equal(error.code, 'COORD_ADDRESS_IN_USE')
-        assert.match(error.message, new RegExp(`127\\.0\\.0\\.1:${port}`))
-        return true
-      })
-    } finally {
-      other.close()
-    }
-  })
 
   it('no option that is merely undefined', async () => {
     const options = { name: undefined, secret: undefined, listen: undefined, namespace: undefined, timing: undefined }

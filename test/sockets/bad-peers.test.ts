@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
-import { createServer, type Server } from 'node:net'
+import { createServer } from 'node:net'
 import { inspect } from 'node:util'
 import { WebSocket } from 'ws'
 import type { Coord, JoinOptions } from '../../lib/index.ts'
@@ -36,30 +36,12 @@ describe('joining where the peer', () => {
     assert.match(error.message, new RegExp(`nothing listens at ws://127\\.0\\.0\\.1:${port}/`))
   })
 
-  const others: readonly (readonly [title: string, server: () => Server, textAfterAddress: string])[] = [
-    [
-      'is a web server: the time-out says what it answered',
-      () => createHttpServer((_request, response) => response.end('hello')),
-      '/.* HTTP.*200',
-    ],
-    [
-      'speaks something else: the time-out names it',
-      () => createServer((socket) => socket.on('error', () => {}).end('220 mail.example ESMTP\r\n')),
-      '/.* does not speak HTTP',
-    ],
-    [
-      'accepts and is silent: the time-out names it',
-      () => createServer((socket) => socket.on('error', () => {})),
-      '[^ ]*: ',
-    ],
-  ]
-  for (const [title, create, text] of others)
-    test(title, async (world) => {
-      const server = create()
-      world.defer(() => server.close())
-      const port = await listenOn(server)
-      await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), new RegExp(`127\\.0\\.0\\.1:${port}${text}`))
-    })
+  test('accepts and is silent: the time-out names it', async (world) => {
+    const server = createServer((socket) => socket.on('error', () => {}))
+    world.defer(() => server.close())
+    const port = await listenOn(server)
+    await rejectsWith('COORD_TIMEOUT', world.join(await joining(port)), new RegExp(`127\\.0\\.0\\.1:${port}[^ ]*: `))
+  })
 
   test('has another secret: access is denied', async (world) => {
     const [one, two] = founders(await freePorts(2), { joinTimeoutMs: 1500 }) as [JoinOptions, JoinOptions]

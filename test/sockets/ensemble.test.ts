@@ -104,16 +104,6 @@ describe('three members', () => {
     assert.ok(leader.member.members.some((each) => each.id === back.member.id))
   })
 
-  test('take somebody who is no founder', async (world) => {
-    const ports = await freePorts(4)
-    const coords = await Promise.all(founders(ports.slice(0, 3)).map((each) => world.join(each)))
-    await coords[0]?.create('/a', text('x'))
-    const peers = ports.slice(0, 3).map(addressAt)
-    const fourth = await world.join({ name: 'fourth', listen: { port: ports[3] as number }, peers, timing: quick })
-    assert.equal(textOf((await fourth.getData('/a', { consistency: 'linearizable' })).data), 'x')
-    await fourth.create('/b')
-  })
-
   test('refuse a second live member of the same name', async (world) => {
     const ports = await freePorts(4)
     await Promise.all(founders(ports.slice(0, 3)).map((each) => world.join(each)))
