@@ -9,6 +9,15 @@ export const aborted = (signal: AbortSignal): Promise<void> =>
     signal.addEventListener('abort', () => resolve(), { once: true })
   })
 
+/** The same promise, which shows whether it has resolved yet, and with what. */
+export function observed<T>(promise: Promise<T>): Promise<T> & { readonly isDone: boolean; readonly value?: T } {
+  const shown: Promise<T> & { isDone: boolean } = Object.assign(
+    promise.then((value) => Object.assign(shown, { isDone: true, value }).value),
+    { isDone: false },
+  )
+  return shown
+}
+
 /** Tells `listener` of each call of a method from now on, before it is made. */
 export function onCall<K extends string, A extends unknown[]>(
   target: Record<K, (...given: A) => unknown>,

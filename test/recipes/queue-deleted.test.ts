@@ -4,6 +4,7 @@ import type { Client } from '../../lib/coord/client.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { rejectsWith } from '../sockets/fixture.ts'
 import { testWith } from '../with-fixture.ts'
+import { observed } from './fixture.ts'
 import { lateFollower } from './late-follower.ts'
 
 type Remove = (client: Client<string>, item: string) => Promise<unknown>
@@ -130,17 +131,11 @@ describe('a put of a synchronous queue', () => {
   }
   for (const [what, cleanUp] of Object.entries(cleanUps)) {
     test(`goes on when a clean-up deletes ${what}, until a consumer has the value`, async (ensemble, [a, b, c]) => {
-      let isOver = false
-      const putting = a
-        .synchronousQueue('/hand')
-        .put('the only copy')
-        .then(() => {
-          isOver = true
-        })
+      const putting = observed(a.synchronousQueue('/hand').put('the only copy'))
       await ensemble.advance(100)
       await ensemble.until(cleanUp(c))
       await ensemble.advance(1000)
-      assert.equal(isOver, false)
+      assert.equal(putting.isDone, false)
       assert.equal(await ensemble.until(b.synchronousQueue('/hand').take()), 'the only copy')
       await ensemble.until(putting)
       await ensemble.advance(100)

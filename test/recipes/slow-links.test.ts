@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { lock as lockOf } from '../../lib/recipes/index.ts'
 import { leaderFirst } from '../coords.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { observed } from './fixture.ts'
 
 describe('a lock of a member behind slow links', () => {
   // With the longer timeout, the first heartbeat leaves when the lock is held already.
@@ -16,15 +17,12 @@ describe('a lock of a member behind slow links', () => {
       const first = await ensemble.until(lockOf(session, '/l'))
       ensemble.partition([far], [leader, near])
       assert.ok(first.held)
-      let second: { readonly held: boolean } | undefined
-      void leader.lock('/l').then((held) => {
-        second = held
-      })
+      const second = observed(leader.lock('/l'))
       for (let ms = 0; ms < 15_000; ms += 20) {
         await ensemble.advance(20)
-        assert.ok(!(first.held && second?.held === true), `two holders, ${ms} ms after the cut`)
+        assert.ok(!(first.held && second.value?.held === true), `two holders, ${ms} ms after the cut`)
       }
-      assert.ok(second?.held)
+      assert.ok(second.value?.held)
     })
 
   it('is had by a waiter that learns from a snapshot alone that the holder has gone', async () => {
@@ -36,10 +34,7 @@ describe('a lock of a member behind slow links', () => {
     await ensemble.until(far.getData('/w', { watch: ({ type }) => events.push(`data: ${type}`) }))
     await ensemble.until(far.exists('/w', { watch: ({ type }) => events.push(`exists: ${type}`) }))
     const held = await ensemble.until(leader.lock('/l'))
-    let isLocked = false
-    void far.lock('/l').then(() => {
-      isLocked = true
-    })
+    const waiting = observed(far.lock('/l'))
     await ensemble.advance(500)
     ensemble.partition([far], [leader, near])
     await ensemble.advance(5000)
@@ -51,6 +46,6 @@ describe('a lock of a member behind slow links', () => {
     ensemble.heal()
     await ensemble.advance(30_000)
     assert.deepEqual(events.sort(), ['data: deleted', 'exists: deleted'])
-    assert.ok(isLocked)
+    assert.ok(waiting.isDone)
   })
 })

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
+import { observed } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function coordinationCases(open: OpenStage): void {
@@ -14,19 +15,13 @@ export function coordinationCases(open: OpenStage): void {
       await a.barrier('/gate').set()
       await a.barrier('/gate').set()
       await stage.until(Promise.all([b.sync(), c.sync()]))
-      let passed = 0
-      const waiting = [b, c].map((coord) =>
-        coord
-          .barrier('/gate')
-          .wait()
-          .then(() => (passed += 1)),
-      )
+      const waiting = [b, c].map((coord) => observed(coord.barrier('/gate').wait()))
       await stage.quiet(1_000)
       const { id } = b.session
       await stage.expireSession(b)
       await stage.within(20_000, () => assert.notEqual(b.session.id, id))
       await stage.quiet(1_000)
-      assert.equal(passed, 0)
+      assert.ok(!waiting.some(({ isDone }) => isDone))
       await a.barrier('/gate').remove()
       await a.barrier('/gate').remove()
       await stage.until(Promise.all(waiting))
@@ -106,13 +101,9 @@ export function coordinationCases(open: OpenStage): void {
       const leaving = one.leave()
       stage.crash(b)
       await stage.until(leaving)
-      let isIn = false
-      const late = c.doubleBarrier('/start', 2)
-      const entering = late.enter().then(() => {
-        isIn = true
-      })
+      const entering = observed(c.doubleBarrier('/start', 2).enter())
       await stage.quiet(20_000)
-      assert.equal(isIn, false)
+      assert.equal(entering.isDone, false)
       await stage.until(Promise.all([entering, one.enter()]))
     })
 
@@ -124,15 +115,9 @@ export function coordinationCases(open: OpenStage): void {
       await stage.expireSession(a)
       await stage.expireSession(b)
       await stage.quiet(5_000)
-      let isIn = false
-      const entering = c
-        .doubleBarrier('/start', 2)
-        .enter()
-        .then(() => {
-          isIn = true
-        })
+      const entering = observed(c.doubleBarrier('/start', 2).enter())
       await stage.quiet(5_000)
-      assert.equal(isIn, false)
+      assert.equal(entering.isDone, false)
       await stage.until(Promise.all([one.leave(), two.leave()]))
       await stage.until(Promise.all([entering, one.enter()]))
     })

@@ -4,7 +4,7 @@ import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
-import { onCall } from '../fixture.ts'
+import { observed, onCall } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 /** The names in a lock's folder; none where the folder has gone. */
@@ -111,19 +111,15 @@ export function lockCases(open: OpenStage): void {
         impatient.push(assert.rejects(client.lock('/l', { signal: givingUp.signal }), { code: 'ABORT_ERR' }))
         await stage.within(50, async () => assert.equal((await contenders(a, '/l')).length, index + 2))
       }
-      let last: Lock | undefined
-      const waiting = b.lock('/l').then((lock) => {
-        last = lock
-      })
+      const last = observed(b.lock('/l'))
       await stage.within(50, async () => assert.equal((await contenders(a, '/l')).length, 5))
       givingUp.abort()
       await stage.until(Promise.all(impatient))
       await stage.within(50, async () => assert.equal((await contenders(a, '/l')).length, 2))
       await stage.quiet(50)
-      assert.equal(last, undefined, 'the first one still holds it')
+      assert.equal(last.isDone, false, 'the first one still holds it')
       await stage.until(held.release())
-      await stage.until(waiting)
-      await stage.until((last as unknown as Lock).release())
+      await stage.until((await stage.until(last)).release())
     })
 
     test('is shared among those who share it, and nobody is overtaken', async (stage, [a, b, c]) => {
@@ -131,24 +127,16 @@ export function lockCases(open: OpenStage): void {
         await stage.until(a.lock('/rw', { shared: true })),
         await stage.until(b.lock('/rw', { shared: true })),
       ]
-      let written = false
-      const writer = c.lock('/rw').then((lock) => {
-        written = true
-        return lock
-      })
+      const writer = observed(c.lock('/rw'))
       await stage.within(10, async () => assert.equal((await contenders(a, '/rw')).length, 3))
-      let readLate = false
-      const late = a.lock('/rw', { shared: true }).then((lock) => {
-        readLate = true
-        return lock
-      })
+      const late = observed(a.lock('/rw', { shared: true }))
       await stage.within(10, async () => assert.equal((await contenders(a, '/rw')).length, 4))
       await stage.quiet(100)
-      assert.deepEqual([written, readLate], [false, false])
+      assert.deepEqual([writer.isDone, late.isDone], [false, false])
       for (const reader of readers) await stage.until(reader.release())
       const lock = await stage.until(writer)
       await stage.quiet(100)
-      assert.equal(readLate, false)
+      assert.equal(late.isDone, false)
       await stage.until(lock.release())
       await stage.until((await stage.until(late)).release())
     })

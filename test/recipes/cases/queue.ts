@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { rejectsWith } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
-import { onCall } from '../fixture.ts'
+import { observed, onCall } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
 
 export function queueCases(open: OpenStage): void {
@@ -172,15 +172,9 @@ export function queueCases(open: OpenStage): void {
     it('lets a put go on when a consumer has the value', async () => {
       await using stage = await open({ size: 3, seed: 5, valueEncoding: 'json' })
       const [a, b] = stage.clients
-      let isOver = false
-      const putting = a
-        .synchronousQueue('/hand')
-        .put('value')
-        .then(() => {
-          isOver = true
-        })
+      const putting = observed(a.synchronousQueue('/hand').put('value'))
       await stage.quiet(5_000)
-      assert.equal(isOver, false)
+      assert.equal(putting.isDone, false)
       assert.equal(await stage.until(b.synchronousQueue('/hand').take()), 'value')
       await stage.until(putting)
       const taking = b.synchronousQueue('/hand').take()
