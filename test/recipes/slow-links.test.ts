@@ -6,7 +6,7 @@ import { createTestEnsemble } from '../places/place.ts'
 import { observed } from './fixture.ts'
 
 describe('a lock of a member behind slow links', () => {
-  // With the longer timeout, the first heartbeat leaves when the lock is held already.
+  // The session is never confirmed. With the longer timeout, the first heartbeat leaves when the lock is held already.
   for (const timeoutMs of [4500, 6000])
     it(`is given up in time by a session of ${timeoutMs} ms whose opening took long`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 3 })
