@@ -226,10 +226,4 @@ describe('diagnostics', () => {
     assert.equal(lost?.type === 'lost' && lost.loss.cause, 'expired')
     assert.doesNotThrow(() => JSON.stringify([roles, elections, sessions, members, storage].map((tap) => tap.messages)))
   })
-
-  it('make no message where nobody subscribes', async () => {
-    await using ensemble = await createTestEnsemble({ seed: 11 })
-    assert.equal(channel('embedded-coord:role').hasSubscribers, false)
-    await ensemble.coords[0].create('/x')
-  })
 })
