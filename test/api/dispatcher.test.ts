@@ -4,6 +4,7 @@ import { holdMsMax, itemsAtOnce, TurnBudget } from '../../lib/api/turn-budget.ts
 import { zxidZero } from '../../lib/core/zab/zxid.ts'
 import type { SessionItem } from '../../lib/ports/session-link.ts'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
+import { ManualClock } from '../runtime/manual-clock.ts'
 
 const reply = (id: number): SessionItem => ({ kind: 'reply', id, result: { type: 'done' }, zxid: zxidZero })
 const event = (path: string): SessionItem => ({ kind: 'event', event: { type: 'changed', path, zxid: zxidZero } })
@@ -76,18 +77,12 @@ describe('the dispatcher', () => {
 
   describe('with more than one turn of the event loop has time for', () => {
     const callMs = 0.25
-    let now = 0
-    let turns: (() => void)[] = []
-    let budget = new TurnBudget(clock)
+    let loop: ManualClock
+    let budget: TurnBudget
 
     beforeEach(() => {
-      now = 0
-      turns = []
-      budget = new TurnBudget({
-        now: () => now,
-        defer: (callback) => turns.push(callback),
-        afterMicrotasks: (callback) => clock.afterMicrotasks(callback),
-      })
+      loop = new ManualClock()
+      budget = new TurnBudget(loop)
     })
 
     const dispatcherOf = (deliver: (item: SessionItem) => Telling | undefined): Dispatcher =>
@@ -96,10 +91,10 @@ describe('the dispatcher', () => {
     /** Lets all turns run; none may hold the loop longer, apart from what is delivered between two looks at the clock. */
     async function runTurns(isOver: () => boolean, atOnce: number): Promise<number> {
       let count = 0
-      for (let since = 0; !isOver(); since = now, count += 1) {
+      for (let since = 0; !isOver(); since = loop.time, count += 1) {
         await new Promise((resolve) => setImmediate(resolve))
-        assert.ok(now - since <= holdMsMax + atOnce * callMs, `the loop was held for ${now - since} ms`)
-        turns.shift()?.()
+        assert.ok(loop.time - since <= holdMsMax + atOnce * callMs, `the loop was held for ${loop.time - since} ms`)
+        loop.deferred.shift()?.()
       }
       return count
     }
@@ -108,7 +103,7 @@ describe('the dispatcher', () => {
       const sessions = Array.from({ length: 100 }, () => {
         const seen: string[] = []
         const take = (item: SessionItem): undefined => {
-          if (item.kind === 'event') now += callMs
+          if (item.kind === 'event') loop.time += callMs
           seen.push(item.kind === 'event' ? item.event.path : item.kind)
         }
         return { seen, dispatcher: dispatcherOf(take) }
@@ -124,13 +119,13 @@ describe('the dispatcher', () => {
     it('delivers what waits for the next turn before anything new', async () => {
       const seen: string[] = []
       for (let item = 0; item < itemsAtOnce; item += 1) assert.ok(budget.mayReply())
-      now += holdMsMax
+      loop.time += holdMsMax
       assert.equal(budget.mayReply(), false)
       budget.later(() => seen.push('first'))
       await new Promise((resolve) => setImmediate(resolve))
       assert.equal(budget.mayReply(), false)
       assert.deepEqual(seen, [])
-      turns.shift()?.()
+      loop.deferred.shift()?.()
       assert.deepEqual(seen, ['first'])
       assert.ok(budget.mayReply())
     })
@@ -144,7 +139,7 @@ describe('the dispatcher', () => {
         }
         return (function* () {
           for (let index = 0; index < 100; index += 1) {
-            now += callMs
+            loop.time += callMs
             // A listener's effects come when all have been called.
             if (index === 3) dispatcher.push(reply(1))
             seen.push(`${index}`)
@@ -184,7 +179,7 @@ describe('the dispatcher', () => {
         void Promise.resolve()
           .then(() => {})
           .then(() => {
-            now += callMs
+            loop.time += callMs
             seen.push(item.kind === 'reply' ? item.id : -1)
           })
         return undefined

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { SharedLimit } from '../../lib/base/shared-limit.ts'
 import { type Zxid, zxidOf } from '../../lib/core/zab/zxid.ts'
-import type { SessionItem } from '../../lib/ports/session-link.ts'
+import type { SessionItem, SessionLink } from '../../lib/ports/session-link.ts'
 import { defaultLimits } from '../../lib/runtime/limits.ts'
 import {
   HostedSession,
@@ -9,14 +9,27 @@ import {
   type SessionContext,
 } from '../../lib/runtime/sessions/hosted-session.ts'
 import { type HostContext, SessionHost } from '../../lib/runtime/sessions/session-host.ts'
+import { ManualClock } from './manual-clock.ts'
 
 /** A session on a host that serves. Both parts are what the test needs of them. */
 function resumed(more: object, context: object): { readonly session: HostedSession; readonly items: SessionItem[] } {
   const options = { id: 1n, timeoutMs: 6000, ...more }
+  const host = {
+    limits: defaultLimits,
+    serving: true,
+    outstanding: { own: new SharedLimit(10, () => 1) },
+    replica: { state: { lastZxid: zxidOf(1, 5), tree: {}, sessions: { get: () => undefined } } },
+    now: () => 0,
+    nowOrJustBefore: () => 0,
+    submit: () => {},
+    ended: () => {},
+    stateChanged: () => {},
+    ...context,
+  }
   const items: SessionItem[] = []
   const session = new HostedSession(
     options as unknown as HostedSessionOptions,
-    { limits: defaultLimits, ...context } as unknown as SessionContext,
+    host as unknown as SessionContext,
     (item) => items.push(item),
   )
   session.resume()
@@ -26,17 +39,8 @@ function resumed(more: object, context: object): { readonly session: HostedSessi
 describe('a hosted session', () => {
   it('asks again in a new term what a read must have seen: what it was told of may be gone with the old one', () => {
     const asked: ((zxid: Zxid) => void)[] = []
-    const state = { lastZxid: zxidOf(1, 5), sessions: { get: () => undefined } }
     const context = {
-      serving: true,
-      outstanding: { own: new SharedLimit(10, () => 1) },
-      replica: { state },
-      now: () => 0,
-      nowOrJustBefore: () => 0,
-      submit: () => {},
       isBehind: () => {},
-      ended: () => {},
-      stateChanged: () => {},
       nextGeneration: () => 1,
       readIndex: (ready: (zxid: Zxid) => void) => asked.push(ready),
     }
@@ -60,17 +64,8 @@ describe('a hosted session', () => {
 
 describe('a session that has come back to its host', () => {
   it('is not ended by what it had written before it went', () => {
-    const state = { lastZxid: zxidOf(1, 5), tree: {}, sessions: { get: () => undefined } }
     const context = {
-      serving: true,
-      outstanding: { own: new SharedLimit(10, () => 1) },
       authentication: { withKnownSchemes: (operation: object) => operation },
-      replica: { state },
-      now: () => 0,
-      nowOrJustBefore: () => 0,
-      submit: () => {},
-      ended: () => {},
-      stateChanged: () => {},
       nextGeneration: () => 3,
     }
     const { session, items } = resumed({ takesOver: true, answeredThrough: 0, owner: {} }, context)
@@ -92,33 +87,40 @@ describe('a session that has come back to its host', () => {
   })
 })
 
-function hostWith({ clock, ...context }: { readonly clock: object; readonly [part: string]: unknown }): SessionHost {
+/** A host that serves. Its replica has this state. */
+function hostOf(state: object, more: object = {}, clock = new ManualClock()): SessionHost {
   const entropy = { bytes: (count: number) => new Uint8Array(count).fill(7) }
-  return new SessionHost({
+  const host = new SessionHost({
     options: { clock, entropy, limits: defaultLimits },
+    replica: { state, isSound: true },
     source: () => ({ id: 'a', name: 'a' }),
     longestStall: () => 0,
     lost: () => {},
     heartbeat: () => {},
     requestsWaiting: () => {},
-    ...context,
+    ...more,
   } as unknown as HostContext)
+  host.resume()
+  return host
+}
+
+/** Opens a session, and applies its entry. */
+function openAt(host: SessionHost, deliver: (item: SessionItem) => void = () => {}): SessionLink {
+  const link = host.open({ timeoutMs: 6_000, requestTimeoutMs: 1_000 } as never, deliver)
+  for (const request of host.takeRequests()) {
+    const result = { type: 'attached', generation: 1, nextCxid: 1 }
+    host.onApplied({ stamp: { zxid: zxidOf(1, 1) }, request, result, changes: [], warnings: [] } as never)
+  }
+  return link
 }
 
 describe('a session host', () => {
   it('answers reads that wait for an entry of nobody', () => {
-    const clock = { now: () => 0, wallNow: () => 0, defer: () => {}, setTimer: () => ({ cancel: () => {} }) }
     const state = { lastZxid: zxidOf(1, 1), sessions: { get: () => undefined } }
     const asked: number[] = []
-    const host = hostWith({ clock, readIndex: (id: number) => asked.push(id), replica: { state, isSound: true } })
-    host.resume()
+    const host = hostOf(state, { readIndex: (id: number) => asked.push(id) })
     const items: SessionItem[] = []
-    const opening = { timeoutMs: 6_000, requestTimeoutMs: 1_000 }
-    const link = host.open(opening as never, (item) => items.push(item))
-    for (const request of host.takeRequests()) {
-      const result = { type: 'attached', generation: 1, nextCxid: 1 }
-      host.onApplied({ stamp: { zxid: state.lastZxid }, request, result, changes: [], warnings: [] } as never)
-    }
+    const link = openAt(host, (item) => items.push(item))
     link.call({ kind: 'sync', id: 1 })
     host.askForReads()
     host.onReadReady(asked[0] as number, zxidOf(1, 2))
@@ -131,40 +133,24 @@ describe('a session host', () => {
   })
 
   it('forgets the watches of a session that is over some in each turn', () => {
-    const turns: (() => void)[] = []
-    const defer = (turn: () => void): void => {
-      turns.push(turn)
-    }
-    const endTurn = (): void => {
-      for (const turn of turns.splice(0)) turn()
-    }
-    const clock = { now: () => 0, wallNow: () => 0, defer, setTimer: () => ({ cancel: () => {} }) }
-    const state = { lastZxid: zxidOf(1, 1), isWhole: true, sessions: { get: () => undefined } }
-    const host = hostWith({ clock, replica: { state, isSound: true } })
-    host.resume()
-    const link = host.open({ timeoutMs: 6_000, requestTimeoutMs: 1_000 } as never, () => {})
-    for (const request of host.takeRequests()) {
-      const result = { type: 'attached', generation: 1, nextCxid: 1 }
-      host.onApplied({ stamp: { zxid: state.lastZxid }, request, result, changes: [], warnings: [] } as never)
-    }
+    const clock = new ManualClock()
+    const host = hostOf({ lastZxid: zxidOf(1, 1), isWhole: true, sessions: { get: () => undefined } }, {}, clock)
+    const link = openAt(host)
     for (let id = 1; id <= 2500; id += 1) {
       const read = { type: 'addWatch', kind: 'persistent', path: `/${id}` } as const
       link.call({ kind: 'read', id, read, consistency: 'session' })
-      if (id % 500 === 0) endTurn()
+      if (id % 500 === 0) clock.endTurn()
     }
     assert.equal(host.watchCount, 2500)
     link.abandon()
     const left = [host.watchCount]
-    for (; host.watchCount > 0; left.push(host.watchCount)) endTurn()
+    for (; host.watchCount > 0; left.push(host.watchCount)) clock.endTurn()
     assert.deepEqual(left, [1500, 500, 0])
   })
 
   it('hands over thousands of requests some in each turn, in order', () => {
-    const clock = { now: () => 0, wallNow: () => 0, defer: () => {}, setTimer: () => ({ cancel: () => {} }) }
     const requests = Array.from({ length: 5000 }, (_, session) => ({ type: 'expireSession', session }))
-    const state = { lastZxid: zxidOf(1, 1), sessions: { get: () => undefined, endOf: () => requests } }
-    const host = hostWith({ clock, replica: { state, isSound: true } })
-    host.resume()
+    const host = hostOf({ lastZxid: zxidOf(1, 1), sessions: { get: () => undefined, endOf: () => requests } })
     host.reportDeath('a life')
     const taken = []
     while (host.hasRequests) taken.push(host.takeRequests())

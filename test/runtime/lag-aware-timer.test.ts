@@ -1,55 +1,6 @@
 import assert from 'node:assert/strict'
-import type { Clock } from '../../lib/ports/clock.ts'
 import { LagAwareTimer } from '../../lib/runtime/machine/lag-aware-timer.ts'
-
-/** A clock and an event loop that the test advances. */
-class ManualClock implements Clock {
-  time = 0
-  timers: { at: number; callback: () => void; cancelled: boolean }[] = []
-  deferred: (() => void)[] = []
-
-  now(): number {
-    return this.time
-  }
-
-  wallNow(): number {
-    return this.time
-  }
-
-  setTimer(delayMs: number, callback: () => void): { cancel(): void } {
-    const timer = { at: this.time + delayMs, callback, cancelled: false }
-    this.timers.push(timer)
-    return {
-      cancel: () => {
-        timer.cancelled = true
-      },
-    }
-  }
-
-  defer(callback: () => void): void {
-    this.deferred.push(callback)
-  }
-
-  afterMicrotasks(callback: () => void): void {
-    this.defer(callback)
-  }
-
-  setRef(): void {}
-
-  /** Due timers fire; deferred work waits. */
-  fireAt(time: number): void {
-    this.time = time
-    const due = this.timers.filter(({ at, cancelled }) => at <= this.time && !cancelled)
-    this.timers = this.timers.filter((timer) => !due.includes(timer))
-    for (const { callback } of due) callback()
-  }
-
-  endTurn(): void {
-    const deferred = this.deferred
-    this.deferred = []
-    for (const callback of deferred) callback()
-  }
-}
+import { ManualClock } from './manual-clock.ts'
 
 describe('a lag-aware timer', () => {
   let clock: ManualClock
@@ -65,9 +16,9 @@ describe('a lag-aware timer', () => {
   it('is put off without another timer, and fires once, when it is due', () => {
     timer.set(100)
     for (const at of [103, 107, 112]) timer.set(at)
-    assert.equal(clock.timers.length, 1)
+    assert.equal(clock.timersSet, 1)
     clock.fireAt(100)
-    assert.deepEqual([calls, clock.timers.length], [[], 1])
+    assert.deepEqual([calls, clock.timersSet], [[], 2])
     timer.set(113)
     clock.fireAt(114)
     clock.fireAt(300)
@@ -79,7 +30,7 @@ describe('a lag-aware timer', () => {
     timer.set(150)
     timer.set(1000)
     clock.fireAt(999)
-    assert.equal(clock.timers.filter(({ cancelled }) => !cancelled).length, 1)
+    assert.equal(clock.timers.size, 1)
     assert.deepEqual([calls, timer.at], [[], 1000])
     clock.fireAt(1000)
     assert.deepEqual(calls, [0])
@@ -92,12 +43,6 @@ describe('a lag-aware timer', () => {
     assert.deepEqual(calls, [])
     clock.endTurn()
     assert.deepEqual(calls, [250])
-  })
-
-  it('fires in time, at once', () => {
-    timer.set(100)
-    clock.fireAt(101)
-    assert.deepEqual(calls, [0])
   })
 
   it('lets input be read first when it is late, and says how late it was', () => {

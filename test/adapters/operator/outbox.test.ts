@@ -1,25 +1,16 @@
 /** The answers of the operators' page to many visitors at once, and to those who read slowly or not at all. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { createServer, get, type IncomingMessage, type ServerResponse } from 'node:http'
+import { createServer, get, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { buffer } from 'node:stream/consumers'
+import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
 import { Outbox } from '../../../adapters/operator/outbox.ts'
 import type { Answer } from '../../../adapters/operator/respond.ts'
-import type { Timer } from '../../../lib/ports/clock.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
 import { listenOn } from '../../loopback.ts'
+import { ManualClock } from '../../runtime/manual-clock.ts'
 import { until } from '../../sockets/fixture.ts'
 import { SteppingClock } from '../../stepping-clock.ts'
-
-/** Its timers fire on the test's command. */
-class TimelessClock extends SystemClock {
-  readonly timers = new Set<() => void>()
-
-  override setTimer(_delayMs: number, callback: () => void): Timer {
-    this.timers.add(callback)
-    return { cancel: () => this.timers.delete(callback) }
-  }
-}
 
 /** More than the buffers of a connection take. */
 const long: Answer = { type: 'text/plain', bytes: new Uint8Array(16 * 2 ** 20) }
@@ -31,19 +22,13 @@ async function lengthOf(response: IncomingMessage): Promise<number> {
 }
 
 describe('answers to visitors of the operators’ page', () => {
-  const closing: (() => void)[] = []
-  afterEach(() => {
-    for (const close of closing.splice(0)) close()
-  })
+  const servers: Server[] = []
+  afterEach(() => Promise.all(servers.splice(0).map(closeServer)))
 
   async function serve(answer: (response: ServerResponse) => unknown): Promise<string> {
     const server = createServer((_request, response) => void answer(response))
-    const port = await listenOn(server)
-    closing.push(() => {
-      server.close()
-      server.closeAllConnections()
-    })
-    return `http://127.0.0.1:${port}/`
+    servers.push(server)
+    return `http://127.0.0.1:${await listenOn(server)}/`
   }
 
   /** The response, of which nothing has been read. */
@@ -85,7 +70,7 @@ describe('answers to visitors of the operators’ page', () => {
   })
 
   it('end with the connection of who takes nothing', async () => {
-    const clock = new TimelessClock()
+    const clock = Object.assign(new ManualClock(), { defer: setImmediate })
     const outbox = new Outbox(clock)
     let isOver = false
     const url = await serve((response) =>
@@ -97,7 +82,7 @@ describe('answers to visitors of the operators’ page', () => {
     )
     const response = await visit(url)
     await until('a piece was written', () => clock.timers.size === 1)
-    for (const fire of clock.timers) fire()
+    clock.fireAt(clock.nextAt)
     await until('the answer is given up', () => isOver)
     await assert.rejects(buffer(response), /aborted/)
     assert.equal(clock.timers.size, 0)

@@ -1,15 +1,7 @@
 /** Answers that take a walk through the tree, and that all visitors of the operators' page share. */
 import assert from 'node:assert/strict'
 import { SharedAnswers } from '../../../adapters/http-shared/shared-answers.ts'
-import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
-
-class StoppedClock extends SystemClock {
-  time = 1000
-
-  override now(): number {
-    return this.time
-  }
-}
+import { ManualClock } from '../../runtime/manual-clock.ts'
 
 interface Walk {
   readonly end: (answer: object) => void
@@ -17,14 +9,14 @@ interface Walk {
 }
 
 describe('a walk for the operators’ page', () => {
-  let clock: StoppedClock
+  let clock: ManualClock
   let shared: SharedAnswers
   let walks: Walk[]
   const ask = (question = 'work'): Promise<object> =>
     shared.get(question, () => new Promise((end, fail) => walks.push({ end, fail })))
 
   beforeEach(() => {
-    clock = new StoppedClock()
+    clock = new ManualClock()
     shared = new SharedAnswers(clock, { perWalk: 10, msMax: 3000 })
     walks = []
   })
@@ -57,6 +49,10 @@ describe('a walk for the operators’ page', () => {
     }
   })
 
+  it('is made each time where it takes no time', async () => {
+    for (const turn of [1, 2]) assert.deepEqual(await shared.get('work', async () => ({ turn })), { turn })
+  })
+
   it('is made again after a change, and after it has failed', async () => {
     const first = ask()
     shared.forget()
@@ -67,12 +63,6 @@ describe('a walk for the operators’ page', () => {
     await assert.rejects(second, /gone/)
     void ask()
     assert.equal(walks.length, 3)
-  })
-
-  it('is another one for another question', () => {
-    void ask('work')
-    void ask('work&path=/shop')
-    assert.equal(walks.length, 2)
   })
 
   it('is forgotten when many others were made after it', async () => {

@@ -6,11 +6,10 @@ import { ensembleDoor } from '../../../adapters/zookeeper/server-channel.ts'
 import { Session } from '../../../lib/api/session.ts'
 import { codecOf } from '../../../lib/api/values.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
-import type { Timer } from '../../../lib/ports/clock.ts'
-import type { SessionItem, SessionOpening } from '../../../lib/ports/session-link.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
 import { SystemEntropy } from '../../../lib/runtime/machine/system-entropy.ts'
 import { freePorts } from '../../free-ports.ts'
+import { ManualClock } from '../../runtime/manual-clock.ts'
 import { until } from '../../sockets/fixture.ts'
 import { served } from './served.ts'
 
@@ -27,88 +26,52 @@ class SleepyClock extends SystemClock {
   }
 }
 
-/** Time passes on the test's command, up to the next timer. */
-class ManualClock extends SystemClock {
-  #now = 1000
-  readonly #due = new Map<number, (() => void)[]>()
-
-  override now(): number {
-    return this.#now
-  }
-
-  override setTimer(delayMs: number, callback: () => void): Timer {
-    const at = this.#now + delayMs
-    const callbacks = this.#due.get(at) ?? []
-    this.#due.set(at, [...callbacks, callback])
-    return {
-      cancel: () => {
-        const left = this.#due.get(at)?.filter((one) => one !== callback) ?? []
-        if (left.length === 0) this.#due.delete(at)
-        else this.#due.set(at, left)
-      },
-    }
-  }
-
-  override defer(callback: () => void): void {
-    queueMicrotask(callback)
-  }
-
-  /** Whether a timer fired. */
-  async next(through = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const at = Math.min(...this.#due.keys())
-    if (at > through || at === Number.POSITIVE_INFINITY) return false
-    const callbacks = this.#due.get(at) ?? []
-    this.#due.delete(at)
-    this.#now = at
-    for (const callback of callbacks) callback()
-    await new Promise((resolve) => setImmediate(resolve))
-    return true
-  }
+/** Lets time pass up to the next timer. Returns whether one fired. */
+async function fireNext(clock: ManualClock, through = Number.MAX_VALUE): Promise<boolean> {
+  if (clock.nextAt > through) return false
+  clock.fireAt(clock.nextAt)
+  await new Promise((resolve) => setImmediate(resolve))
+  return true
 }
 
 const entropy = new SystemEntropy()
 
 describe('our client over the gateway', () => {
   it('has the same tree, and goes on with its session at another gateway', async () => {
-    const coord = await joinEnsemble({ valueEncoding: 'utf8' })
+    await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
     const gateways = [await serveZooKeeper(coord, { port: 0 }), await serveZooKeeper(coord, { port: 0 })]
     const servers = gateways.map(({ port }) => `127.0.0.1:${port}`).join(',')
-    const client = await connectZooKeeper(`${servers}/app`, { valueEncoding: 'utf8' })
-    try {
-      await coord.create('/app')
-      await client.create('/a/b', 'one', { parents: true })
-      assert.equal((await coord.getData('/app/a/b')).data, 'one')
-      const { stat } = await client.createWithStat('/a/e', '', { mode: 'ephemeral' })
-      assert.equal(stat.ephemeralOwner, client.session.id)
-      const heard: string[] = []
-      await client.getData('/a/b', { watch: ({ type, path }) => heard.push(`${type} ${path}`) })
-      await client.addWatch('/a', 'persistent-recursive', ({ type, path }) => heard.push(`always ${type} ${path}`))
+    await using client = await connectZooKeeper(`${servers}/app`, { valueEncoding: 'utf8' })
+    await coord.create('/app')
+    await client.create('/a/b', 'one', { parents: true })
+    assert.equal((await coord.getData('/app/a/b')).data, 'one')
+    const { stat } = await client.createWithStat('/a/e', '', { mode: 'ephemeral' })
+    assert.equal(stat.ephemeralOwner, client.session.id)
+    const heard: string[] = []
+    await client.getData('/a/b', { watch: ({ type, path }) => heard.push(`${type} ${path}`) })
+    await client.addWatch('/a', 'persistent-recursive', ({ type, path }) => heard.push(`always ${type} ${path}`))
 
-      const suspended = new Promise<void>((resolve) => {
-        client.on('state', (next) => {
-          if (next === 'suspended') resolve()
-        })
+    const suspended = new Promise<void>((resolve) => {
+      client.on('state', (next) => {
+        if (next === 'suspended') resolve()
       })
-      // Its connection closes with its gateway.
-      await gateways[0]?.close()
-      const isElsewhere = await Promise.race([suspended.then(() => true), sleep(200, false)])
-      await coord.setData('/app/a/b', 'two')
-      assert.equal((await client.getData('/a/b')).data, 'two')
-      assert.equal(stat.ephemeralOwner, client.session.id)
-      await client.sync()
-      // A persistent watch misses what happens between two connections; a one-shot watch does not.
-      assert.ok(heard.includes('changed /a/b'))
-      assert.ok(isElsewhere || heard.includes('always changed /a/b'))
-      await client.delete('/a', { recursive: true })
-      await client.sync()
-      assert.deepEqual(heard.slice(-3).sort(), ['always deleted /a', 'always deleted /a/b', 'always deleted /a/e'])
-      assert.equal(heard.at(-1), 'always deleted /a')
-    } finally {
-      await client.close()
-      assert.deepEqual(await coord.exists('/app/a'), undefined)
-      for (const gateway of gateways) await gateway.close()
-      await coord.close()
-    }
+    })
+    // Its connection closes with its gateway.
+    await gateways[0]?.close()
+    const isElsewhere = await Promise.race([suspended.then(() => true), sleep(200, false)])
+    await coord.setData('/app/a/b', 'two')
+    assert.equal((await client.getData('/a/b')).data, 'two')
+    assert.equal(stat.ephemeralOwner, client.session.id)
+    await client.sync()
+    // A persistent watch misses what happens between two connections; a one-shot watch does not.
+    assert.ok(heard.includes('changed /a/b'))
+    assert.ok(isElsewhere || heard.includes('always changed /a/b'))
+    await client.delete('/a', { recursive: true })
+    await client.sync()
+    assert.deepEqual(heard.slice(-3).sort(), ['always deleted /a', 'always deleted /a/b', 'always deleted /a/e'])
+    assert.equal(heard.at(-1), 'always deleted /a')
+    await client.close()
+    assert.deepEqual(await coord.exists('/app/a'), undefined)
   })
 
   it('takes no other node at the same path for its own lock', async () => {
@@ -124,23 +87,10 @@ describe('our client over the gateway', () => {
   it('holds nothing any more when its process wakes up too late, before anything else happens', async () => {
     await using gateway = await served()
     const clock = new SleepyClock()
-    let isOpen: (() => void) | undefined
-    const opened = new Promise<void>((resolve) => {
-      isOpen = resolve
-    })
-    const door = {
-      open: (opening: SessionOpening, deliver: (item: SessionItem) => void) =>
-        ensembleDoor({ servers: [{ host: '127.0.0.1', port: gateway.port }], clock, entropy, tls: undefined }).open(
-          opening,
-          (item) => {
-            deliver(item)
-            if (item.kind === 'state' && item.state === 'connected') isOpen?.()
-          },
-        ),
-    }
+    const door = ensembleDoor({ servers: [{ host: '127.0.0.1', port: gateway.port }], clock, entropy, tls: undefined })
     const options = { door, clock, entropy, timeoutMs: 4_000, requestTimeoutMs: 4_000 }
     const session = new Session(options, codecOf('view'))
-    await opened
+    await until('the session is open', () => session.state === 'connected')
     await session.exists('/')
     let isHeld = true
     session.hold(() => {
@@ -162,7 +112,7 @@ describe('our client over the gateway', () => {
     // The server allows less than the client asks for.
     const allowedMs = 2_000
     const gateway = await serveZooKeeper(coord, { port: 0, sessionTimeoutMinMs: 500, sessionTimeoutMaxMs: allowedMs })
-    const clock = new ManualClock()
+    const clock = Object.assign(new ManualClock(), { time: 1000, defer: queueMicrotask })
     const states: string[] = []
     const servers = [{ host: '127.0.0.1', port: gateway.port }]
     const link = ensembleDoor({ servers, clock, entropy, tls: undefined }).open(
@@ -171,14 +121,14 @@ describe('our client over the gateway', () => {
         if (item.kind === 'state') states.push(item.state)
       },
     )
-    while (await clock.next(clock.now())) {
+    while (await fireNext(clock, clock.now())) {
       // Dials.
     }
     await until('the session is open', () => states.includes('connected'))
     await gateway.close()
     const end = link.confirmedUntil ?? 0
     const leftMs = end - clock.now()
-    while (!states.includes('lost') && (await clock.next()));
+    while (!states.includes('lost') && (await fireNext(clock)));
     await coord.close()
     assert.ok(leftMs > 0 && leftMs < allowedMs, `${leftMs} ms`)
     assert.equal(clock.now(), end)
