@@ -1,27 +1,21 @@
 import assert from 'node:assert/strict'
 import { connect, type SecureVersion } from 'node:tls'
-import { type TlsOptions, webSocketTransport } from '../../adapters/transport-websocket/index.ts'
+import type { TlsOptions } from '../../adapters/transport-websocket/index.ts'
 import { subprotocol } from '../../adapters/transport-websocket/limits.ts'
 import type { WebSocketListener } from '../../adapters/transport-websocket/listener.ts'
-import type { TransportLimits } from '../../lib/ports/index.ts'
 import { memberTls, serverOnlyTls } from './certificates.ts'
-
-const limits: TransportLimits = { frameBytesMax: 64 * 1024, dialTimeoutMs: 2_000 }
+import { dialOnce, limits, transportOf } from './transports.ts'
 
 async function withListener(tls: TlsOptions, run: (listener: WebSocketListener) => Promise<void>): Promise<void> {
-  const transport = webSocketTransport({ listen: { port: 0 }, tls })
+  await using transport = transportOf({ listen: { port: 0 }, tls })
   const reasons: string[] = []
   const listener = await transport.listen(
     () => assert.fail('a peer was let in'),
     limits,
     (_address, reason) => reasons.push(reason),
   )
-  try {
-    await run(listener as WebSocketListener)
-    assert.ok(reasons.length > 0)
-  } finally {
-    await transport.close()
-  }
+  await run(listener as WebSocketListener)
+  assert.ok(reasons.length > 0)
 }
 
 const upgrade = [
@@ -82,10 +76,8 @@ describe('a port with TLS', () => {
 
   it('tells a member with a certificate for servers only what that lacks', async () => {
     await withListener(serverOnlyTls, async ({ address }) => {
-      const transport = webSocketTransport({ tls: serverOnlyTls })
       const text = /refuses the certificate of this process .*for servers only.*clientAuth/
-      await assert.rejects(transport.dial(address, limits, new AbortController().signal), text)
-      await transport.close()
+      await assert.rejects(dialOnce(address, { tls: serverOnlyTls }), text)
     })
   })
 })

@@ -11,9 +11,9 @@ import { warningsOf } from '../coords.ts'
 import { freePorts } from '../free-ports.ts'
 import { until, World } from '../sockets/fixture.ts'
 import { memberTls, renewedTls, strangerTls } from './certificates.ts'
+import { never, silent, transportOf } from './transports.ts'
 
 const limits = { frameBytesMax: 1024, dialTimeoutMs: 5_000 }
-const never = new AbortController().signal
 /** While both CAs are in use. */
 const firstTls: TlsOptions = { ...memberTls, ca: renewedTls.ca }
 
@@ -35,14 +35,9 @@ async function listening(
 ): Promise<void> {
   const warnings: string[] = []
   const onWarning = (message: string): void => void warnings.push(message)
-  const transport = webSocketTransport({ listen: { port: 0 }, tlsCheckMs: 20, onWarning, ...options })
-  try {
-    const accept = (connection: { open(handlers: object): void }): void => connection.open({ frame() {}, closed() {} })
-    const { address } = (await transport.listen(accept, limits)) as Listener
-    await run(address, warnings)
-  } finally {
-    await transport.close()
-  }
+  await using transport = transportOf({ listen: { port: 0 }, tlsCheckMs: 20, onWarning, ...options })
+  const { address } = (await transport.listen((connection) => connection.open(silent), limits)) as Listener
+  await run(address, warnings)
 }
 
 describe('certificates from a function', function () {
@@ -52,18 +47,16 @@ describe('certificates from a function', function () {
     let given = firstTls
     await listening({ tls: () => given }, async (address, warnings) => {
       assert.equal(await shownAt(address), 'member')
-      const dialer = webSocketTransport({ tls: async () => given })
+      await using dialer = transportOf({ tls: async () => given })
       const before = await dialer.dial(address, limits, never)
       let ended: string | undefined
       before.open({ frame() {}, closed: (reason) => (ended = reason) })
       given = renewedTls
       await until('the renewed certificate is shown', async () => (await shownAt(address)) === 'renewed member')
-      ;(await dialer.dial(address, limits, never)).open({ frame() {}, closed() {} })
+      ;(await dialer.dial(address, limits, never)).open(silent)
       assert.equal(ended, undefined)
-      await dialer.close()
-      const stranger = webSocketTransport({ tls: { ...strangerTls, ca: renewedTls.ca } })
+      await using stranger = transportOf({ tls: { ...strangerTls, ca: renewedTls.ca } })
       await assert.rejects(stranger.dial(address, limits, never), /refuses the certificate/)
-      await stranger.close()
       assert.deepEqual(warnings, [])
     })
   })
@@ -115,13 +108,11 @@ describe('certificates from a function', function () {
     const address = `wss://127.0.0.1:${port}`
     const coord = await world.join({ listen: { port }, peers: [address], tls: memberTls })
     const warnings = warningsOf(coord)
-    const stranger = webSocketTransport({ tls: { ...strangerTls, ca: memberTls.ca } })
+    await using stranger = transportOf({ tls: { ...strangerTls, ca: memberTls.ca } })
     for (let count = 0; count < 3; count += 1) await assert.rejects(stranger.dial(address, limits, never))
-    await stranger.close()
-    const plain = webSocketTransport()
+    await using plain = transportOf()
     for (let count = 0; count < 3; count += 1)
       await assert.rejects(plain.dial(address.replace('wss:', 'ws:'), limits, never))
-    await plain.close()
     await until('both were reported', () => warnings.length >= 2)
     assert.equal(warnings.length, 2)
     assert.match(

@@ -11,10 +11,10 @@ import {
 } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
 import { type ClientOptions, WebSocket, WebSocketServer } from 'ws'
 import {
   type TlsOptions,
-  type WebSocketTransport,
   type WebSocketTransportOptions,
   webSocketTransport,
 } from '../../adapters/transport-websocket/index.ts'
@@ -23,16 +23,14 @@ import { type TransportFixture, transportSuite } from '../../lib/suites/index.ts
 import { freePorts } from '../free-ports.ts'
 import { listenOn, portOf } from '../loopback.ts'
 import { reasonOf } from '../outcomes.ts'
+import { until } from '../sockets/fixture.ts'
 import { testWith } from '../with-fixture.ts'
 import { memberTls, strangerTls } from './certificates.ts'
 import { byCommonName, byDnsName, byHostName, byWildcard } from './named-certificates.ts'
+import { dialOnce, limits, never, silent, transportOf } from './transports.ts'
 
 /** A free port. */
 const [unused] = await freePorts(1)
-
-const limits: TransportLimits = { frameBytesMax: 64 * 1024, dialTimeoutMs: 2_000 }
-const never = new AbortController().signal
-const silent = { frame: () => {}, closed: () => {} }
 
 const test = testWith(() => listenerOf())
 
@@ -257,7 +255,7 @@ function connectionTests(): void {
   test('a side that does not take leave is not waited for', async (listener) => {
     const client = await clientOf(listener)
     client.pause()
-    await until(() => listener.accepted.length === 1)
+    await until('it is accepted', () => listener.accepted.length === 1)
     listener.accepted[0]?.connection.close()
     await reasonAt(listener)
     client.terminate()
@@ -268,7 +266,7 @@ function connectionTests(): void {
     const { accepted } = listener
     const client = await clientOf(listener)
     client.pause()
-    await until(() => accepted.length === 1)
+    await until('it is accepted', () => accepted.length === 1)
     const { connection } = accepted[0] as Accepted
     for (let sent = 0; sent < 1_000 && accepted[0]?.reason === undefined; sent += 1) {
       connection.send(new Uint8Array(limits.frameBytesMax))
@@ -295,33 +293,29 @@ function connectionTests(): void {
 }
 
 function sharedServerTests(): void {
-  it('serves the application’s requests beside', async () => {
-    await withSharedServer(async ({ server, listener }) => {
-      const { status, body } = await httpGet(`http://127.0.0.1:${portOf(server)}/hello?x=1`)
-      assert.deepEqual([status, body], [200, 'application: /hello?x=1'])
-      await dialOnce(listener.address)
-    })
+  const test = testWith(sharing)
+
+  test('serves the application’s requests beside', async ({ server, listener }) => {
+    const { status, body } = await httpGet(`http://127.0.0.1:${portOf(server)}/hello?x=1`)
+    assert.deepEqual([status, body], [200, 'application: /hello?x=1'])
+    await dialOnce(listener.address)
   })
 
-  it('leaves the upgrades of the application to it', async () => {
-    await withSharedServer(async ({ server, listener }) => {
-      const theirs = new WebSocketServer({ noServer: true })
-      server.on('upgrade', (request, socket, head) => {
-        if (request.url !== '/chat') return
-        theirs.handleUpgrade(request, socket, head, (client) => client.send('welcome'))
-      })
-      const chat = new WebSocket(`ws://127.0.0.1:${portOf(server)}/chat`, { origin: 'https://application.example' })
-      const [greeting] = await once(chat, 'message')
-      assert.equal(String(greeting), 'welcome')
-      chat.terminate()
-      await dialOnce(listener.address)
+  test('leaves the upgrades of the application to it', async ({ server, listener }) => {
+    const theirs = new WebSocketServer({ noServer: true })
+    server.on('upgrade', (request, socket, head) => {
+      if (request.url !== '/chat') return
+      theirs.handleUpgrade(request, socket, head, (client) => client.send('welcome'))
     })
+    const chat = new WebSocket(`ws://127.0.0.1:${portOf(server)}/chat`, { origin: 'https://application.example' })
+    const [greeting] = await once(chat, 'message')
+    assert.equal(String(greeting), 'welcome')
+    chat.terminate()
+    await dialOnce(listener.address)
   })
 
-  it('answers 404 for other paths where nobody else takes upgrades', async () => {
-    await withSharedServer(async ({ server }) => {
-      assert.equal(await statusOf(`ws://127.0.0.1:${portOf(server)}/chat`, []), 404)
-    })
+  test('answers 404 for other paths where nobody else takes upgrades', async ({ server }) => {
+    assert.equal(await statusOf(`ws://127.0.0.1:${portOf(server)}/chat`, []), 404)
   })
 
   for (const isFirst of [true, false])
@@ -331,13 +325,12 @@ function sharedServerTests(): void {
         const addTheirs = () =>
           new WebSocketServer({ server, ...options }).on('connection', (client) => client.send('welcome'))
         if (isFirst) addTheirs()
-        await withSharedServer(async ({ listener }) => {
-          if (!isFirst) addTheirs()
-          await dialOnce(listener.address)
-          const chat = new WebSocket(`ws://127.0.0.1:${portOf(server)}/chat`)
-          assert.equal(String((await once(chat, 'message'))[0]), 'welcome')
-          chat.terminate()
-        }, server)
+        await using shared = await sharing(server)
+        if (!isFirst) addTheirs()
+        await dialOnce(shared.listener.address)
+        const chat = new WebSocket(`ws://127.0.0.1:${portOf(server)}/chat`)
+        assert.equal(String((await once(chat, 'message'))[0]), 'welcome')
+        chat.terminate()
       })
 
   it('two ensembles share one server by their paths', async () => {
@@ -347,7 +340,7 @@ function sharedServerTests(): void {
     const accepted: string[] = []
     for (const transport of transports) {
       const listener = (await transport.listen((connection) => {
-        connection.open({ frame() {}, closed() {} })
+        connection.open(silent)
         accepted.push(listener.address)
       }, limits)) as Listener
     }
@@ -381,22 +374,17 @@ function sharedServerTests(): void {
     const listeners = (): number[] => ['upgrade', 'listening'].map((event) => server.listenerCount(event))
     const before = listeners()
     const transport = webSocketTransport({ listen: { server } })
-    const listening = assert.rejects(
-      transport.listen(() => {}, limits),
-      { code: 'COORD_CLOSED' },
-    )
+    const listening = assert.rejects(listen(transport), { code: 'COORD_CLOSED' })
     await transport.close()
     await listening
     assert.deepEqual(listeners(), before)
   })
 
-  it('is not closed by us, nor are its errors caught', async () => {
-    await withSharedServer(async ({ server, transport }) => {
-      assert.equal(server.listenerCount('error'), 0)
-      await transport.close()
-      assert.equal(server.listening, true)
-      assert.equal(server.listenerCount('upgrade'), 0)
-    })
+  test('is not closed by us, nor are its errors caught', async ({ server, transport }) => {
+    assert.equal(server.listenerCount('error'), 0)
+    await transport.close()
+    assert.equal(server.listening, true)
+    assert.equal(server.listenerCount('upgrade'), 0)
   })
 
   it('that listens on no port needs `advertise`', async () => {
@@ -404,20 +392,14 @@ function sharedServerTests(): void {
     server.listen(join(tmpdir(), `embedded-coord-${process.pid}.sock`))
     await once(server, 'listening')
     await using transport = transportOf({ listen: { server } })
-    await assert.rejects(
-      transport.listen(() => {}, limits),
-      /needs `advertise`/,
-    )
+    await assert.rejects(listen(transport), /needs `advertise`/)
     await transport.close()
     await closeServer(server)
   })
 
   it('needs a path that begins with a slash', async () => {
     const transport = webSocketTransport({ listen: { server: createServer(), path: 'coord' } })
-    await assert.rejects(
-      transport.listen(() => {}, limits),
-      TypeError,
-    )
+    await assert.rejects(listen(transport), TypeError)
   })
 }
 
@@ -453,34 +435,23 @@ function dialTests(): void {
     await new Promise((resolve) => server.close(resolve))
   })
 
-  it('a server that does not speak HTTP', async () => {
-    await withTcpServer(
-      (socket) => socket.end('220 mail.example ESMTP\r\n'),
-      async (address) => assert.match(await whyNot(address), /does not speak HTTP$/),
-    )
-  })
-
-  it('a server that hangs up', async () => {
-    await withTcpServer(
-      (socket) => socket.destroy(),
-      async (address) => assert.match(await whyNot(address), / closed the connection: if it speaks TLS, write wss:$/),
-    )
-  })
-
-  it('a server that never answers, or a letter at a time', async () => {
-    await withTcpServer(
-      () => {},
-      async (address) => assert.match(await whyNot(address, 100), /did not answer within 100 ms: .* the process hangs/),
-    )
-    await withTcpServer(
-      (socket) => {
-        socket.write('HTTP/1.1 101 Switching Protocols\r\nX: ')
-        const timer = setInterval(() => socket.write('x'), 10)
-        socket.on('close', () => clearInterval(timer))
-      },
-      async (address) => assert.match(await whyNot(address, 100), /did not answer within 100 ms: .* the process hangs/),
-    )
-  })
+  const dripping = (socket: Socket): void => {
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nX: ')
+    const timer = setInterval(() => socket.write('x'), 10)
+    socket.on('close', () => clearInterval(timer))
+  }
+  const hangs = /did not answer within 100 ms: .* the process hangs/
+  const servers: [what: string, serve: (socket: Socket) => void, text: RegExp, dialTimeoutMs?: number][] = [
+    ['does not speak HTTP', (socket) => socket.end('220 mail.example ESMTP\r\n'), /does not speak HTTP$/],
+    ['hangs up', (socket) => socket.destroy(), / closed the connection: if it speaks TLS, write wss:$/],
+    ['never answers', () => {}, hangs, 100],
+    ['answers a letter at a time', dripping, hangs, 100],
+  ]
+  for (const [what, serve, text, dialTimeoutMs] of servers) {
+    it(`a server that ${what}`, async () => {
+      await withTcpServer(serve, async (address) => assert.match(await whyNot(address, dialTimeoutMs), text))
+    })
+  }
 
   it('a host that does not answer at all', async () => {
     // The system accepts nothing more for a process that hangs, once its queue is full.
@@ -516,11 +487,6 @@ function dialTests(): void {
 }
 
 function tlsTests(): void {
-  it('the address is wss', async () => {
-    await using listener = await listenerOf({ tls: memberTls })
-    assert.match(listener.address, /^wss:/)
-  })
-
   it('who has no certificate of the ensemble stays out', async () => {
     await using listener = await listenerOf({ tls: memberTls })
     assert.match(await whyNot(listener.address), /^cannot connect to wss:/)
@@ -541,7 +507,7 @@ function tlsTests(): void {
 
   it('at an IP address, the certificate may be made out for the name that led there', async () => {
     await using server = transportOf({ listen: { port: 0 }, tls: byHostName })
-    const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
+    const { address } = (await listen(server)) as Listener
     const dial = async (serverName: string | undefined): Promise<void> => {
       await using transport = transportOf({ tls: byDnsName, serverName })
       ;(await transport.dial(address, limits, never)).open(silent)
@@ -553,7 +519,7 @@ function tlsTests(): void {
 
   it('that name changes nothing for certificates of IP addresses, and for addresses with another name', async () => {
     await using server = transportOf({ listen: { port: 0 }, tls: byDnsName })
-    const { address } = (await server.listen((connection) => connection.open(silent), limits)) as Listener
+    const { address } = (await listen(server)) as Listener
     await using transport = transportOf({ tls: byDnsName, serverName: 'members.internal' })
     ;(await transport.dial(address, limits, never)).open(silent)
     const named = dialOnce(address.replace('127.0.0.1', 'localhost'), { tls: byDnsName, serverName: 'orders-2' })
@@ -593,12 +559,11 @@ function tlsTests(): void {
 function listenTests(): void {
   test('an address in use names itself', async (listener) => {
     const { port } = new URL(listener.address)
-    const transport = webSocketTransport({ listen: { port: Number(port) } })
-    await assert.rejects(
-      transport.listen(() => {}, limits),
-      { code: 'COORD_ADDRESS_IN_USE', message: new RegExp(`^this process listens on 127.0.0.1:${port} already`) },
-    )
-    await transport.close()
+    await using transport = transportOf({ listen: { port: Number(port) } })
+    await assert.rejects(listen(transport), {
+      code: 'COORD_ADDRESS_IN_USE',
+      message: new RegExp(`^this process listens on 127.0.0.1:${port} already`),
+    })
   })
 
   it('an address of another host is an error that says so', async () => {
@@ -623,10 +588,9 @@ function listenTests(): void {
     assert.deepEqual(holders(), [])
     await using transport = transportOf({ listen: { port: 0 } })
     transport.setRef(false)
-    const accept = (connection: Connection): void => connection.open({ frame() {}, closed() {} })
-    const { address } = (await transport.listen(accept, limits)) as Listener
+    const { address } = (await listen(transport)) as Listener
     const connection = await transport.dial(address, limits, never)
-    connection.open({ frame() {}, closed() {} })
+    connection.open(silent)
     assert.deepEqual(holders(), [])
     transport.setRef(true)
     assert.deepEqual(holders().sort(), ['TCPServerWrap', 'TCPSocketWrap', 'TCPSocketWrap'])
@@ -646,19 +610,11 @@ interface Accepted {
   reason: string | undefined
 }
 
-/** Ends with the test. */
-type Ending<T> = T & AsyncDisposable
-
-function transportOf(options: WebSocketTransportOptions = {}): Ending<WebSocketTransport> {
-  const transport = webSocketTransport(options)
-  return Object.assign(transport, { [Symbol.asyncDispose]: () => transport.close() })
-}
-
 /** A transport that listens on a port of its own, and notes what it accepts. */
 async function listenerOf(
   options: WebSocketTransportOptions = {},
   withLimits: TransportLimits = limits,
-): Promise<Ending<Listening>> {
+): Promise<Listening & AsyncDisposable> {
   const transport = transportOf({ ...options, listen: { port: 0 } })
   const accepted: Accepted[] = []
   const { address } = (await transport.listen((connection) => {
@@ -675,9 +631,8 @@ async function listenerOf(
 }
 
 /** Why the first connection that it accepted has ended, once it has. */
-async function reasonAt({ accepted }: Listening): Promise<string> {
-  await until(() => accepted[0]?.reason !== undefined)
-  return accepted[0]?.reason as string
+function reasonAt({ accepted }: Listening): Promise<string> {
+  return until('the connection has ended', () => accepted[0]?.reason)
 }
 
 /** A WebSocket that was upgraded like a member's. */
@@ -687,28 +642,24 @@ async function clientOf({ address }: Listening, options: ClientOptions = {}): Pr
   return client
 }
 
-/** Dials once, with a transport of its own. */
-async function dialOnce(address: string, options?: WebSocketTransportOptions): Promise<void> {
-  await using transport = transportOf(options)
-  await transport.dial(address, limits, never)
-}
-
-interface Shared {
+interface Shared extends AsyncDisposable {
   readonly server: Server
   readonly transport: Transport
   readonly listener: Listener
 }
 
-async function withSharedServer(run: (shared: Shared) => Promise<void>, server = applicationServer()): Promise<void> {
+/** A transport that listens on the server of an application. */
+async function sharing(server = applicationServer()): Promise<Shared> {
   await listenOn(server)
-  try {
-    await using transport = transportOf({ listen: { server } })
-    const listener = await transport.listen((connection) => connection.open({ frame() {}, closed() {} }), limits)
-    await run({ server, transport, listener: listener as Listener })
-  } finally {
-    await closeServer(server)
-  }
+  const transport = webSocketTransport({ listen: { server } })
+  const listener = (await listen(transport)) as Listener
+  const end = (): Promise<void> => transport.close().then(() => closeServer(server))
+  return { server, transport, listener, [Symbol.asyncDispose]: end }
 }
+
+/** Accepts everybody, and says nothing. */
+const listen = (transport: Transport): Promise<Listener | undefined> =>
+  transport.listen((connection) => connection.open(silent), limits)
 
 /** Like an Express application: one function for all requests. */
 const application: RequestListener = (request, response) => {
@@ -774,9 +725,8 @@ async function withTcpServer(
 
 /** The message with which a dial fails. */
 async function whyNot(address: string, dialTimeoutMs = limits.dialTimeoutMs): Promise<string> {
-  const transport = webSocketTransport()
+  await using transport = transportOf()
   const error = await reasonOf(transport.dial(address, { ...limits, dialTimeoutMs }, never))
-  await transport.close()
   return error.message
 }
 
@@ -791,9 +741,7 @@ async function statusOf(address: string, protocols: string[], options = {}): Pro
 
 async function httpGet(url: string): Promise<{ status: number | undefined; body: string }> {
   const [response] = await once(get(url), 'response')
-  let body = ''
-  for await (const chunk of response) body += chunk
-  return { status: response.statusCode, body }
+  return { status: response.statusCode, body: await textOf(response) }
 }
 
 function tcpConnect({ address }: Listening): Socket {
@@ -813,8 +761,4 @@ function upgradeRequest(headers: Record<string, string>): string {
   }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}`)
   return ['GET /embedded-coord HTTP/1.1', ...lines, '', ''].join('\r\n')
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2))
 }

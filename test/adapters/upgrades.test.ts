@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { Agent, createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer, request as requestTls } from 'node:https'
 import type { Duplex } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { WebSocket } from 'ws'
 import { closeServer } from '../../adapters/http-shared/port-servers.ts'
 import { takeUpgrades } from '../../adapters/http-shared/upgrades.ts'
@@ -20,9 +21,7 @@ const offer = {
 const echo = (asked: IncomingMessage, response: ServerResponse): void => void answer(asked, response)
 
 async function answer(asked: IncomingMessage, response: ServerResponse): Promise<void> {
-  let text = ''
-  for await (const part of asked.setEncoding('utf8')) text += part
-  response.end(`${asked.method} ${asked.url} ${String(asked.headers['x-name'])} ${text}`)
+  response.end(`${asked.method} ${asked.url} ${String(asked.headers['x-name'])} ${await text(asked)}`)
 }
 
 async function listening<S extends Server>(server: S): Promise<S> {
@@ -33,9 +32,7 @@ async function listening<S extends Server>(server: S): Promise<S> {
 async function answerTo(asked: ReturnType<typeof request>, body = ''): Promise<string> {
   asked.end(body)
   const [response] = (await once(asked, 'response')) as [IncomingMessage]
-  let text = ''
-  for await (const part of response.setEncoding('utf8')) text += part
-  return `${response.statusCode} ${text}`
+  return `${response.statusCode} ${await text(response)}`
 }
 
 async function statusOf(server: Server, path: string): Promise<number | undefined> {
