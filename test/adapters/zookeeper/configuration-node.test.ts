@@ -6,6 +6,7 @@ import { serveZooKeeper, type ZooKeeperGateway } from 'embedded-coord/adapters/z
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { configurationText } from '../../../adapters/zookeeper/configuration-node.ts'
 import { zkErrors } from '../../../adapters/zookeeper/protocol.ts'
+import { testWith } from '../../with-fixture.ts'
 import { ZkClient } from './zk-client.ts'
 
 const node = '/zookeeper/config'
@@ -22,13 +23,14 @@ const served = (lines: readonly string[]): string[] =>
 
 const at = ({ port }: ZooKeeperGateway): string => `127.0.0.1:${port}`
 
+const test = testWith(() => createTestEnsemble({ size: 3, seed: 7 }), 'coords')
+
 describe('the configuration node', () => {
-  it('lists the client address and two other ports of each member, whichever gateway is asked', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
+  test('lists the client address and two other ports of each member, whichever gateway is asked', async (ensemble) => {
     const gateways = await Promise.all(ensemble.coords.map((coord) => serveZooKeeper(coord, { port: 0 })))
     await ensemble.advance(2000)
     for (const gateway of gateways) {
-      const client = await ZkClient.connect(gateway.port)
+      await using client = await ZkClient.connect(gateway.port)
       const lines = await read(client)
       assert.deepEqual(served(lines).sort(), gateways.map(at).sort())
       for (const line of lines.slice(0, 3)) {
@@ -36,16 +38,14 @@ describe('the configuration node', () => {
         assert.ok(first !== undefined && first !== second, line)
       }
       assert.match(lines[3] ?? '', /^version=[\da-f]+$/)
-      await client.close()
     }
     await Promise.all(gateways.map((gateway) => gateway.close()))
   })
 
-  it('tells who watches it of a gateway that starts later, and keeps a member that is stopped', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
+  test('tells who watches it of a gateway that starts later, and keeps a member that is stopped', async (ensemble) => {
     const [a, b, c] = ensemble.coords
     await using first = await serveZooKeeper(a, { port: 0 })
-    const client = await ZkClient.connect(first.port)
+    await using client = await ZkClient.connect(first.port)
     assert.deepEqual(served(await read(client, true)).filter(Boolean), [at(first)])
     await using second = await serveZooKeeper(b, { port: 0 })
     await ensemble.advance(2000)
@@ -66,43 +66,35 @@ describe('the configuration node', () => {
     await ensemble.advance(5000)
     assert.ok(third.port > 0)
     assert.deepEqual(served(await read(client)).sort(), [at(first), at(again), 'zoo.example:2181'].sort())
-    await client.close()
   })
 
-  it('restores the watch of a client that comes back', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const [a, b] = ensemble.coords
+  test('restores the watch of a client that comes back', async (ensemble, [a, b]) => {
     await using first = await serveZooKeeper(a, { port: 0 })
-    const client = await ZkClient.connect(first.port)
+    await using client = await ZkClient.connect(first.port)
     const { stat } = await client.expect('getData', { path: node, watch: false })
     await client.expect('setWatches', { relativeZxid: stat.mzxid, data: [node], exists: [], children: [] })
     await using second = await serveZooKeeper(b, { port: 0 })
     await ensemble.advance(2000)
     assert.ok((await read(client)).join('\n').includes(at(second)))
     assert.ok(client.takeEvents().includes(`changed ${node}`))
-    await client.close()
   })
 
-  it('is closed to clients: none can lead the others astray', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const [a] = ensemble.coords
+  test('is closed to clients: none can lead the others astray', async (ensemble, [a]) => {
     await using gateway = await serveZooKeeper(a, { port: 0 })
     await ensemble.advance(2000)
-    const client = await ZkClient.connect(gateway.port)
+    await using client = await ZkClient.connect(gateway.port)
     await assert.rejects(client.create(`${node}/b=evil.example:2181`), new RegExp(`create: ${zkErrors.noAuth}`))
     const [name = ''] = (await client.expect('getChildren', { path: node, watch: false })).children
     const { error } = await client.request('delete', { path: `${node}/${name}`, version: -1 })
     assert.equal(error, zkErrors.noAuth)
-    await client.close()
   })
 
   it('lists a member that is alone, and leaves nothing in its tree', async () => {
     await using coord: Coord = await joinEnsemble({ name: 'alone' })
     await using gateway = await serveZooKeeper(coord, { port: 0, host: '0.0.0.0' })
-    const client = await ZkClient.connect(gateway.port)
+    await using client = await ZkClient.connect(gateway.port)
     assert.deepEqual(served(await read(client)), [`localhost:${gateway.port}`])
     assert.deepEqual((await client.expect('getChildren', { path: node, watch: false })).children, [])
-    await client.close()
   })
 
   it('has ports that differ, whatever the address of the member', () => {

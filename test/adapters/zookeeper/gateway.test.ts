@@ -15,6 +15,7 @@ import type { SessionCall, SessionDoor } from '../../../lib/ports/session-link.t
 import { freePorts } from '../../free-ports.ts'
 import { instead } from '../../instead.ts'
 import { rawSocket } from '../../loopback.ts'
+import { until } from '../../sockets/fixture.ts'
 import { testWith } from '../../with-fixture.ts'
 import { ask } from '../../zookeeper/server.ts'
 import { served } from './served.ts'
@@ -55,11 +56,6 @@ function refuse(): never {
   throw new Error('this takes long')
 }
 
-/** Waits for an external condition. */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await sleep(5)
-}
-
 /** Retries while there is no room, or a busy machine takes too long for a handshake. */
 async function connected(port: number): Promise<ZkClient> {
   for (;;) {
@@ -93,7 +89,7 @@ const request = (xid: number, opcode: number, body: Buffer = Buffer.alloc(0)): B
 
 describe("ZooKeeper's clients at a member", () => {
   test('see the tree that the coord sees', async ({ port, coord }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     assert.equal(await client.create('/a', 'one'), '/a')
     assert.deepEqual((await coord.getData('/a')).data, bytes('one'))
     await coord.setData('/a', bytes('two'))
@@ -102,11 +98,10 @@ describe("ZooKeeper's clients at a member", () => {
     assert.equal(stat.version, 1)
     assert.equal((await client.request('delete', { path: '/a', version: 0 })).error, -103)
     assert.equal((await client.request('delete', { path: '/a', version: 1 })).error, 0)
-    await client.close()
   })
 
   test('tell null from empty data, and get a stat from create2', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     await client.create('/null', null)
     await client.create('/empty', '')
     assert.equal((await client.expect('getData', { path: '/null', watch: false })).data, undefined)
@@ -114,7 +109,6 @@ describe("ZooKeeper's clients at a member", () => {
     const created = await client.expect('create2', { path: '/s', data: undefined, acl: open, flags: 2 })
     assert.equal(created.path, '/s0000000002')
     assert.equal(created.stat.czxid, created.stat.mzxid)
-    await client.close()
   })
 
   test('hear of a change before they see it', async ({ port }) => {
@@ -143,7 +137,7 @@ describe("ZooKeeper's clients at a member", () => {
   })
 
   test('get the answers in the order of their requests, with a zxid that never falls', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     const replies: [string, bigint][] = []
     const note = (name: string) => (reply: { zxid: bigint }) => replies.push([name, reply.zxid])
     const { connection } = client
@@ -160,11 +154,10 @@ describe("ZooKeeper's clients at a member", () => {
     for (const [index, [, zxid]] of replies.entries()) {
       assert.ok(zxid > 0n && zxid >= (replies[index - 1]?.[1] ?? 0n))
     }
-    await client.close()
   })
 
   test('get what a multi gives: a list, also when it fails', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     const create = (path: string) =>
       ({ type: 'create', request: { path, data: undefined, acl: open, flags: 0 } }) as const
     assert.deepEqual(
@@ -184,11 +177,10 @@ describe("ZooKeeper's clients at a member", () => {
     assert.deepEqual(await client.expect('multiRead', [{ type: 'getChildren', request: { path: '/m' } }]), [
       { type: 'getChildren', children: [] },
     ])
-    await client.close()
   })
 
   test('log in, and are refused after a login that fails', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     await client.expect('auth', { type: 0, scheme: 'digest', auth: bytes('bob:pw') })
     const acl = [{ perms: 31, scheme: 'auth', id: '' }]
     await client.expect('create', { path: '/mine', data: undefined, acl, flags: 0 })
@@ -206,21 +198,19 @@ describe("ZooKeeper's clients at a member", () => {
     )
     assert.equal((await other.request('auth', { type: 0, scheme: 'nonsense', auth: bytes('x') })).error, -115)
     await other.ended
-    await client.close()
   })
 
   test('create containers by the flag alone, as some do', async ({ port, coord }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     const container = { data: undefined, acl: open, flags: 4 }
     assert.equal((await client.expect('create', { path: '/a', ...container })).path, '/a')
     assert.equal((await client.expect('create2', { path: '/b', ...container })).stat.version, 0)
     await client.expect('multi', [{ type: 'create', request: { path: '/c', ...container } }])
     for (const path of ['/a', '/b', '/c']) assert.equal((await coord.getMode(path)).mode, 'container')
-    await client.close()
   })
 
   test('may not mix up flags, modes and paths', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using client = await ZkClient.connect(port)
     const create = { data: undefined, acl: open }
     for (const [name, flags] of [
       ['create', 5],
@@ -240,20 +230,18 @@ describe("ZooKeeper's clients at a member", () => {
     assert.equal((await client.request('addWatch', { path: '/x', mode: 2 })).error, -8)
     assert.equal((await client.request('exists', { path: `/${'x'.repeat(20_000)}`, watch: false })).error, -8)
     assert.equal((await client.expect('getChildren', { path: '/', watch: false })).children.length, 1)
-    await client.close()
   })
 })
 
 describe("a ZooKeeper client's session", () => {
   test('negotiates its timeout, has a random password, and an answer as long as the question', async ({ port }) => {
-    const short = await ZkClient.connect(port, { timeoutMs: 1 })
-    const long = await ZkClient.connect(port, { timeoutMs: 1_000_000, readOnly: undefined })
+    await using short = await ZkClient.connect(port, { timeoutMs: 1 })
+    await using long = await ZkClient.connect(port, { timeoutMs: 1_000_000, readOnly: undefined })
     assert.equal(short.opened.timeoutMs, 4000)
     assert.equal(short.opened.readOnly, false)
     assert.equal(long.opened.timeoutMs, 40_000)
     assert.equal(long.opened.readOnly, undefined)
     assert.notDeepEqual(short.opened.password, long.opened.password)
-    await Promise.all([short.close(), long.close()])
   })
 
   test('moves to the connection that shows its password, and takes its watches along', async ({ port, coord }) => {
@@ -276,7 +264,7 @@ describe("a ZooKeeper client's session", () => {
   })
 
   test('is refused with a wrong password, and its owner is not disturbed', async ({ port }) => {
-    const owner = await ZkClient.connect(port)
+    await using owner = await ZkClient.connect(port)
     const { id } = owner.ticket
     for (const ticket of [
       { id, password: new Uint8Array(16) },
@@ -289,7 +277,6 @@ describe("a ZooKeeper client's session", () => {
       await thief.ended
     }
     await owner.create('/still')
-    await owner.close()
   })
 
   test('is not opened for who has seen what is not here yet', async ({ port }) => {
@@ -312,7 +299,7 @@ describe("a ZooKeeper client's session", () => {
     ]
     await silent.create('/silent', '', 1)
     await pinging.create('/pinging', '', 1)
-    await until(async () => {
+    await until('the silent one has expired', async () => {
       await pinging.request('ping', undefined)
       return (await gateway.coord.exists('/silent')) === undefined
     })
@@ -324,7 +311,7 @@ describe("a ZooKeeper client's session", () => {
 
 describe('hostile bytes at the gateway', () => {
   test('end their own connection alone', async ({ port }) => {
-    const good = await ZkClient.connect(port)
+    await using good = await ZkClient.connect(port)
     const length = (value: number): Buffer => {
       const buffer = Buffer.alloc(4)
       buffer.writeInt32BE(value)
@@ -348,24 +335,22 @@ describe('hostile bytes at the gateway', () => {
       await closed(socket)
     }
     await good.create('/alive')
-    await good.close()
   })
 
   test('get an error where the packet is whole but the request is not, and the connection stays', async ({ port }) => {
-    const client = await ZkClient.connect(port)
+    await using _other = await ZkClient.connect(port)
     for (const opcode of [1, 2, 3, 4, 5, 6, 7, 8, 12, 14, 15, 18, 21, 22, 101, 105, 106]) {
       const socket = await rawSocket(port)
       socket.write(Buffer.concat([opening(), request(7, opcode, Buffer.alloc(3)), request(8, opcodes.ping)]))
       const chunks: Buffer[] = []
       socket.on('data', (chunk: Buffer) => chunks.push(chunk))
       const replies = (): Buffer => Buffer.concat(chunks).subarray(4 + 37)
-      await until(() => replies().length >= 40)
+      await until('both are answered', () => replies().length >= 40)
       assert.equal(replies().readInt32BE(4), 7)
       assert.equal(replies().readInt32BE(16), -5, `operation ${opcode}`)
       assert.equal(replies().readInt32BE(24), 8)
       socket.destroy()
     }
-    await client.close()
   })
 
   test('may be anything', async ({ port, coord }) => {
@@ -413,12 +398,7 @@ describe('hostile bytes at the gateway', () => {
     const [one, two] = [await ZkClient.connect(gateway.port), await ZkClient.connect(gateway.port)]
     await assert.rejects(ZkClient.connect(gateway.port))
     await one.close()
-    await until(async () =>
-      ZkClient.connect(gateway.port).then(
-        (third) => third.close().then(() => true),
-        () => false,
-      ),
-    )
+    await (await connected(gateway.port)).close()
     await two.close()
   })
 
@@ -432,7 +412,7 @@ describe('hostile bytes at the gateway', () => {
 
   it('that come in a flood and say nothing, or half of something, keep nobody out who comes from elsewhere', async () => {
     await using gateway = await served({ connectionsPerAddressMax: 50, handshakeTimeoutMs: 300, packetTimeoutMs: 300 })
-    const good = await connected(gateway.port)
+    await using good = await connected(gateway.port)
     const flood = await Promise.all(
       Array.from({ length: 300 }, async (_, index) => {
         const socket = await rawSocket(gateway.port, '127.0.0.2')
@@ -441,24 +421,22 @@ describe('hostile bytes at the gateway', () => {
         return socket
       }),
     )
-    const other = await connected(gateway.port)
+    await using other = await connected(gateway.port)
     await Promise.all([good.create('/good'), other.create('/other')])
     assert.equal(gateway.coord.state, 'connected')
     // Excess ones close at once, the others at their time limit.
     for (const socket of flood) socket.resume()
     await Promise.all(flood.map(closed))
-    await Promise.all([good.close(), other.close()])
   })
 
   it('are read no further than their outstanding requests allow, and are all answered in the end', async () => {
     await using coord = await joinEnsemble()
     const counted = new CountedCalls(coord)
     await using gateway = await serveZooKeeper(counted.coord, { port: 0, outstandingMax: 4 })
-    const client = await ZkClient.connect(gateway.port)
+    await using client = await ZkClient.connect(gateway.port)
     const paths = Array.from({ length: 500 }, (_, index) => `/n${index}`)
     assert.deepEqual(await Promise.all(paths.map((path) => client.create(path))), paths)
     assert.equal(counted.most, 4)
-    await client.close()
   })
 
   it('get a list of any length, and events while they take it', async () => {
@@ -469,7 +447,7 @@ describe('hostile bytes at the gateway', () => {
       const some = names.slice(start, start + 1000)
       await gateway.coord.multi(some.map((name) => ({ type: 'create', path: `/list/${name}` }) as const))
     }
-    const client = await ZkClient.connect(gateway.port)
+    await using client = await ZkClient.connect(gateway.port)
     await client.expect('addWatch', { path: '/list', mode: addWatchModes.persistent })
     // The list and the events are written in one turn.
     const lists = ['first', 'second'].map(() => client.expect('getChildren2', { path: '/list', watch: false }))
@@ -479,7 +457,6 @@ describe('hostile bytes at the gateway', () => {
     for (const { children } of await Promise.all(lists)) assert.equal(children.length, names.length)
     await Promise.all(changes)
     assert.equal(client.takeEvents().length, 20)
-    await client.close()
   })
 
   it('cannot make the gateway hold what they do not read', async () => {
@@ -500,9 +477,8 @@ describe('hostile bytes at the gateway', () => {
       await Promise.all(Array.from({ length: 100 }, () => gateway.coord.setData(path, undefined)))
     socket.resume()
     await closed(socket)
-    const client = await ZkClient.connect(gateway.port)
+    await using client = await ZkClient.connect(gateway.port)
     await client.create('/alive')
-    await client.close()
   })
 })
 
@@ -541,15 +517,14 @@ describe('a gateway', () => {
     const lists = { sessions: refuse, watches: refuse }
     const counting = instead(coord, { hosting: instead(hosting, lists) } as Partial<Coord>)
     await using gateway = await serveZooKeeper(counting, { port: 0 })
-    const client = await ZkClient.connect(gateway.port)
+    await using _client = await ZkClient.connect(gateway.port)
     assert.match(await ask(gateway.port, 'mntr'), /^zk_global_sessions\t2$/m)
-    await client.close()
   })
 
   test('keeps nothing of connections that have ended', async ({ port }) => {
     for (let left = 20; left > 0; left -= 1) await (await ZkClient.connect(port)).close()
     const { queryObjects } = v8 as unknown as { readonly queryObjects: (ofClass: unknown) => number }
-    await until(() => queryObjects(GatewayConnection) < 5)
+    await until('they are collected', () => queryObjects(GatewayConnection) < 5, 20_000)
   })
 
   test('refuses limits that are none', async ({ coord }) => {

@@ -1,53 +1,41 @@
 /** Clients of the gateway whose longest packets arrive in the same turn of the event loop. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FrameReader } from '../../../adapters/zookeeper/framing.ts'
-import { serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
+import { FrameReader, frame } from '../../../adapters/zookeeper/framing.ts'
 import { opcodes, xids } from '../../../adapters/zookeeper/protocol.ts'
-import { joinEnsemble } from '../../../lib/index.ts'
+import { requestHeader, setWatchesRequest } from '../../../adapters/zookeeper/records.ts'
+import { rawSocket } from '../../loopback.ts'
+import { served } from './served.ts'
+import { hello } from './virtual-client.ts'
 
 const count = 10
 const paths = 90_000
 
-function int(value: number): Buffer {
-  const bytes = Buffer.alloc(4)
-  bytes.writeInt32BE(value)
-  return bytes
-}
-
-function packet(...parts: readonly Buffer[]): Buffer {
-  const content = Buffer.concat(parts)
-  return Buffer.concat([int(content.length), content])
-}
-
 /** A packet that sets watches on all these paths. The gateway reads it in one piece. */
-const path = Buffer.concat([int(6), Buffer.from('/aaaaa')])
-const watched = Buffer.alloc(paths * path.length, path)
-const long = packet(int(xids.setWatches), int(opcodes.setWatches), Buffer.alloc(8), int(paths), watched, int(0), int(0))
+const long = frame((writer) => {
+  requestHeader.write(writer, { xid: xids.setWatches, opcode: opcodes.setWatches })
+  setWatchesRequest.write(writer, { relativeZxid: 0n, data: Array(paths).fill('/aaaaa'), exists: [], children: [] })
+})
 
 async function greeted(port: number): Promise<Socket> {
-  const socket = connect(port, '127.0.0.1')
-  const greeting = Buffer.alloc(45)
-  greeting.writeInt32BE(10_000, 12)
-  greeting.writeInt32BE(16, 24)
-  socket.write(packet(greeting))
+  const socket = await rawSocket(port)
+  socket.write(hello())
   await once(socket, 'data')
   return socket
 }
 
 describe('long packets of many clients', () => {
   it('are read one after the other, in turns of their own', async () => {
-    await using coord = await joinEnsemble()
-    await using gateway = await serveZooKeeper(coord, { port: 0 })
+    await using gateway = await served()
     const sockets = await Promise.all(Array.from({ length: count }, () => greeted(gateway.port)))
     const { prototype } = FrameReader
     const next = Reflect.get(prototype, 'next') as (this: FrameReader) => Buffer | undefined
     let [read, inTurn, most] = [0, 0, 0]
     prototype.next = function () {
       const found = next.call(this)
-      if (found === undefined || found.length < watched.length) return found
+      if (found === undefined || found.length < paths) return found
       read += 1
       inTurn += 1
       most = Math.max(most, inTurn)

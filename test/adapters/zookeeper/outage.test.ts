@@ -1,7 +1,8 @@
 /** Connections of the gateway, in each of their phases, while a quorum is lost and returns. */
 import assert from 'node:assert/strict'
 import type { Coord } from 'embedded-coord'
-import { createTestEnsemble, type TestEnsemble } from 'embedded-coord/testing'
+import { createTestEnsemble } from 'embedded-coord/testing'
+import { testWith } from '../../with-fixture.ts'
 import { closing, creation, hello, VirtualClient } from './virtual-client.ts'
 
 /** After it, a client has tried the next server. */
@@ -23,16 +24,12 @@ const phases: Readonly<Record<string, Phase>> = {
   'closes its session': { before: hello(), after: closing, endsSession: true },
 }
 
-describe('a ZooKeeper client that', () => {
-  let ensemble: TestEnsemble<3, Uint8Array>
-  beforeEach(async () => {
-    ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-  })
-  afterEach(() => ensemble[Symbol.asyncDispose]())
+const test = testWith(() => createTestEnsemble({ size: 3, seed: 7 }))
 
+describe('a ZooKeeper client that', () => {
   for (const [name, { before, after, endsSession }] of Object.entries(phases)) {
     for (const member of [0, 1]) {
-      it(`${name} goes on elsewhere when the quorum is lost, and comes back: member ${member}`, async () => {
+      test(`${name} goes on elsewhere when the quorum is lost, and comes back: member ${member}`, async (ensemble) => {
         const coord = ensemble.coords[member] as Coord
         const client = new VirtualClient(coord)
         if (before !== undefined) client.send(before)
@@ -58,7 +55,7 @@ describe('a ZooKeeper client that', () => {
     }
   }
 
-  it('asks for a session just before the quorum returns gets one', async () => {
+  test('asks for a session just before the quorum returns gets one', async (ensemble) => {
     const [coord, ...others] = ensemble.coords
     ensemble.partition([coord], others)
     const client = new VirtualClient(coord)

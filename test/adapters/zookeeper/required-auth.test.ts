@@ -127,8 +127,6 @@ describe('a gateway that requires authentication', () => {
     await gateways[0]?.close()
     await client.sync().catch(() => {})
     assert.equal((await client.exists('/a'))?.ephemeralOwner, id)
-    await client.close()
-    await gateways[1]?.close()
   })
 
   it('is refused where no client could log in', async () => {

@@ -1,8 +1,8 @@
 /** Watches that a client restores after a reconnect count like new ones. */
 import assert from 'node:assert/strict'
-import { serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
-import { joinEnsemble } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
+import { testWith } from '../../with-fixture.ts'
+import { served } from './served.ts'
 import { ZkClient } from './zk-client.ts'
 
 const { watchesMax } = defaultLimits.session
@@ -17,11 +17,11 @@ async function restore(client: ZkClient, exists: readonly string[]): Promise<num
   return error
 }
 
+const test = testWith(served)
+
 describe('watches that a client of the gateway restores', () => {
-  it('are refused as a whole beyond the limit of a session', async () => {
-    await using coord = await joinEnsemble()
-    await using gateway = await serveZooKeeper(coord, { port: 0 })
-    const client = await ZkClient.connect(gateway.port)
+  test('are refused as a whole beyond the limit of a session', async ({ coord, port }) => {
+    await using client = await ZkClient.connect(port)
     const half = watchesMax / 2
     assert.equal(await restore(client, paths(0, half)), 0)
     assert.equal(await restore(client, paths(half - 1, watchesMax + 1)), throttled)
@@ -34,20 +34,16 @@ describe('watches that a client of the gateway restores', () => {
     await coord.create('/0')
     await client.request('sync', { path: '/' })
     assert.deepEqual(client.takeEvents(), ['created /0'])
-    await client.close()
   })
 
-  it('come back with a session that returns, up to the limit', async () => {
-    await using coord = await joinEnsemble()
-    await using gateway = await serveZooKeeper(coord, { port: 0 })
+  test('come back with a session that returns, up to the limit', async ({ coord, port }) => {
     const half = watchesMax / 2
-    const before = await ZkClient.connect(gateway.port)
+    const before = await ZkClient.connect(port)
     for (const part of [paths(0, half), paths(half, watchesMax)]) assert.equal(await restore(before, part), 0)
-    const client = await ZkClient.connect(gateway.port, { ticket: before.ticket })
+    await using client = await ZkClient.connect(port, { ticket: before.ticket })
     for (const part of [paths(0, half), paths(half, watchesMax)]) assert.equal(await restore(client, part), 0)
     await coord.create('/0')
     await client.request('sync', { path: '/' })
     assert.deepEqual(client.takeEvents(), ['created /0'])
-    await client.close()
   })
 })

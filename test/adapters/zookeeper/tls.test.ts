@@ -55,8 +55,6 @@ describe('a gateway with TLS', () => {
     await gateways[0]?.close()
     await client.sync().catch(() => {})
     assert.equal((await client.exists('/mine'))?.ephemeralOwner, id)
-    await client.close()
-    await gateways[1]?.close()
   })
 
   it('counts handshakes that never come to their end, and ends them in time', async () => {

@@ -25,7 +25,7 @@ export interface ClientOptions {
 
 const eventNames = new Map<number, string>(Object.entries(eventTypes).map(([name, number]) => [number, name]))
 
-export class ZkClient {
+export class ZkClient implements AsyncDisposable {
   readonly events: WatcherEvent[] = []
   readonly opened: ConnectResponse
   readonly connection: WireConnection
@@ -118,5 +118,9 @@ export class ZkClient {
   async close(): Promise<void> {
     if (!this.connection.isEnded) await this.request('closeSession', undefined).catch(() => {})
     this.connection.close('closed by the test')
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 }
