@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
@@ -107,7 +106,8 @@ describe('storage-level', () => {
   describe('a commit that failed', () => {
     const faults: Fault[] = ['fails', 'fails after it was written']
     for (const fault of faults) {
-      it(`LG5: is unknown, and nothing is written after it: the batch ${fault}`, async () => {
+      /** A storage whose second commit has failed, and a disk that works again. */
+      const afterFailure = async (): Promise<{ db: FaultyLevel; storage: Storage }> => {
         const db = new FaultyLevel()
         const storage = levelStorage(db)
         await storage.open()
@@ -119,22 +119,19 @@ describe('storage-level', () => {
           message: /FaultyLevel failed: no space left/,
         })
         db.fault = undefined
+        return { db, storage }
+      }
+
+      it(`LG5: is unknown, and nothing is written after it: the batch ${fault}`, async () => {
+        const { db, storage } = await afterFailure()
         await assert.rejects(storage.commit({ append: [record(3)] }), { code: 'COORD_STORE_FAILED' })
         await storage.close()
         const { records } = await read(db)
         assert.equal(records.length, fault === 'fails' ? 1 : 2)
       })
-    }
 
-    for (const fault of faults) {
       it(`can be followed by another opening, which tells what is there: the batch ${fault}`, async () => {
-        const db = new FaultyLevel()
-        const storage = levelStorage(db)
-        await storage.open()
-        await storage.commit({ append: [record(1)] })
-        db.fault = fault
-        await assert.rejects(storage.commit({ append: [record(2)] }), { code: 'COORD_STORE_FAILED' })
-        db.fault = undefined
+        const { db, storage } = await afterFailure()
         const { records } = await storage.open()
         assert.equal(records.length, fault === 'fails' ? 1 : 2)
         await storage.commit({ append: [record(3)] })
@@ -194,19 +191,19 @@ describe('storage-level', () => {
     it('LG8: a flipped bit in the middle of its write-ahead log is found', async () => {
       using directory = new TempFolder()
       await write(new ClassicLevel(directory.path), ...manyChanges(1_000))
-      await flipBit(directory.path, 0.5)
+      await flipBitIn(directory.path, writeAheadLog, 0.5)
       await assert.rejects(read(new ClassicLevel(directory.path)), { code: 'COORD_STORE_DAMAGED' })
     })
 
     const damagedFiles: { what: string; damage: (directory: string) => Promise<void> }[] = [
-      { what: 'a flipped bit in its log', damage: (directory) => flipBitIn(directory, /^\d+\.log$/, 0.5) },
+      { what: 'a flipped bit in its log', damage: (directory) => flipBitIn(directory, writeAheadLog, 0.5) },
       { what: 'LG10: a flipped bit in a table', damage: (directory) => flipBitIn(directory, /^\d+\.ldb$/, 0.4) },
       { what: 'a flipped bit in its manifest', damage: (directory) => flipBitIn(directory, /^MANIFEST-\d+$/, 0.5) },
       { what: 'nonsense in CURRENT', damage: (directory) => writeFile(join(directory, 'CURRENT'), 'nonsense') },
       { what: 'an empty CURRENT', damage: (directory) => writeFile(join(directory, 'CURRENT'), '') },
       { what: 'a missing CURRENT', damage: (directory) => removeFiles(directory, /^CURRENT$/) },
       { what: 'a missing manifest', damage: (directory) => removeFiles(directory, /^MANIFEST-\d+$/) },
-      { what: 'a table cut short', damage: (directory) => halve(directory, /^\d+\.ldb$/) },
+      { what: 'a table cut short', damage: (directory) => cut(directory, /^\d+\.ldb$/, (length) => length >> 1) },
       { what: 'a missing table', damage: (directory) => removeFiles(directory, /^\d+\.ldb$/) },
     ]
     for (const { what, damage } of damagedFiles) {
@@ -271,7 +268,7 @@ describe('storage-level', () => {
     it('a tail cut off in the middle of a change loses that change and those after it, nothing else', async () => {
       using directory = new TempFolder()
       await write(new ClassicLevel(directory.path), ...manyChanges(200))
-      await cutTail(directory.path, 1_000)
+      await cut(directory.path, writeAheadLog, (length) => length - 1_000)
       const { records } = await read(new ClassicLevel(directory.path))
       assert(records.length < 200 && records.length > 100)
       assert.deepEqual(
@@ -519,9 +516,9 @@ function faultyFixture(durable: boolean): StorageFixture {
 }
 
 /** A directory in use. To crash, it is left as it is: the next storage opens a copy of it. */
-async function classicFixture(): Promise<StorageFixture> {
-  const root = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
-  let directory = join(root, '0')
+function classicFixture(): StorageFixture {
+  const root = new TempFolder()
+  let directory = root.at('0')
   let crashes = 0
   let storage: Storage | undefined
   return {
@@ -531,53 +528,39 @@ async function classicFixture(): Promise<StorageFixture> {
     },
     async crash() {
       crashes += 1
-      const copy = join(root, String(crashes))
+      const copy = root.at(String(crashes))
       await copyInUse(directory, copy)
       await storage?.close()
       directory = copy
     },
-    dispose: () => rm(root, { recursive: true }),
+    dispose: async () => root[Symbol.dispose](),
   }
 }
 
 /** LevelDB's first file to be written. */
-async function writeAheadLog(directory: string): Promise<string> {
-  const names = await readdir(directory)
-  const logs = names.filter((name) => /^\d+\.log$/.test(name))
-  assert.equal(logs.length, 1)
-  return join(directory, logs[0] as string)
-}
+const writeAheadLog = /^\d+\.log$/
 
-async function flipBit(directory: string, where: number): Promise<void> {
-  await flipBitOf(await writeAheadLog(directory), where)
+/** The files whose names match, in their order. */
+async function filesIn(directory: string, name: RegExp): Promise<string[]> {
+  const names = (await readdir(directory)).filter((each) => name.test(each)).sort()
+  return names.map((each) => join(directory, each))
 }
 
 async function flipBitIn(directory: string, name: RegExp, where: number): Promise<void> {
-  const names = (await readdir(directory)).filter((each) => name.test(each)).sort()
-  await flipBitOf(join(directory, names[0] as string), where)
-}
-
-async function removeFiles(directory: string, name: RegExp): Promise<void> {
-  for (const each of await readdir(directory)) if (name.test(each)) await rm(join(directory, each))
-}
-
-async function halve(directory: string, name: RegExp): Promise<void> {
-  const names = (await readdir(directory)).filter((each) => name.test(each)).sort()
-  const file = join(directory, names[0] as string)
-  await truncate(file, (await readFile(file)).length >> 1)
-}
-
-async function flipBitOf(file: string, where: number): Promise<void> {
+  const [file = ''] = await filesIn(directory, name)
   const content = await readFile(file)
   const at = Math.floor(content.length * where)
   content[at] = (content[at] as number) ^ 0x10
   await writeFile(file, content)
 }
 
-async function cutTail(directory: string, bytesLost: number): Promise<void> {
-  const file = await writeAheadLog(directory)
-  const { length } = await readFile(file)
-  await truncate(file, length - bytesLost)
+async function removeFiles(directory: string, name: RegExp): Promise<void> {
+  for (const file of await filesIn(directory, name)) await rm(file)
+}
+
+async function cut(directory: string, name: RegExp, keptOf: (length: number) => number): Promise<void> {
+  const [file = ''] = await filesIn(directory, name)
+  await truncate(file, keptOf((await readFile(file)).length))
 }
 
 const bytes = (...each: number[]): Uint8Array => Uint8Array.from(each)

@@ -26,6 +26,14 @@ export function storageOn(disk: VirtualFileDisk, files: Files = disk.files()): S
   return new GuardedStorage(new FileStore(files, segmentBytes, async () => ({ release: async () => {} })), true)
 }
 
+/** A new store that is open, and its disk. */
+export async function opened(): Promise<{ disk: VirtualFileDisk; storage: Storage }> {
+  const disk = new VirtualFileDisk()
+  const storage = storageOn(disk)
+  await storage.open()
+  return { disk, storage }
+}
+
 /** Allowed states: before the change under way, and after. */
 type Allowed = readonly [before: string, after: string]
 
@@ -163,16 +171,7 @@ async function expectSoundAfterTwo(
   let runs = 0
   for (let index = 0; ; index += every) {
     const first = disk.copy()
-    let hasCrashed = false
-    const crashed = new Promise<void>((resolve) => {
-      first.onCrash = (): void => {
-        hasCrashed = true
-        resolve()
-      }
-    })
-    first.onOperation = (_, each) => (each === index ? 'crash' : undefined)
-    await Promise.race([crashed, storageOn(first).open()])
-    if (!hasCrashed) return runs
+    if (!(await first.crashesIn(() => storageOn(first).open(), index))) return runs
     runs += 1
     const kept = survival(index)
     await expectSound(first.after(kept), allowed, `${at}, and at operation ${index} of the next opening (${kept.name})`)

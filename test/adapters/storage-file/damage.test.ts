@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { checkpointName, journalName, listingOf } from '../../../adapters/storage-file/layout.ts'
-import { expectSound, finishedDisk, storageOn } from './crash-runs.ts'
+import { expectSound, finishedDisk, opened, storageOn } from './crash-runs.ts'
 import { flipBits, isFound } from './damage-runs.ts'
 import { Model, plain, record, script } from './model.ts'
-import { nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
+import { nothingSurvives } from './virtual-files.ts'
 
 describe('damage to a store of files', () => {
   it('LG8: is found wherever a bit flips, or changes nothing', async () => {
@@ -63,9 +63,7 @@ describe('damage to a store of files', () => {
   })
 
   it('is found when a journal in the middle is of an earlier moment', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     await storage.commit({ append: [record(1, 3000)] })
     const early = Buffer.from(disk.bytesOf(journalName(1)))
     for (let zxid = 2; zxid <= 9; zxid += 1) await storage.commit({ append: [record(zxid, 3000)] })
@@ -77,9 +75,7 @@ describe('damage to a store of files', () => {
   })
 
   it('is found when a file is of another history of the same store', async () => {
-    const begun = new VirtualFileDisk()
-    const first = storageOn(begun)
-    await first.open()
+    const { disk: begun, storage: first } = await opened()
     await first.commit({ append: [record(1, 3000)] })
     await first.close()
     // A backup that was written to: the same numbers stand for different changes.
@@ -107,9 +103,7 @@ describe('damage to a store of files', () => {
   })
 
   it('in what was written last, and never followed by anything, is taken for torn: the peers remember it', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     await storage.commit({ append: [record(1)] })
     const before = plain(await storageOn(disk.copy()).open())
     await storage.commit({ append: [record(2)] })
@@ -154,17 +148,7 @@ describe('damage to a store of files', () => {
       const damaged = disk.copy()
       const storage = storageOn(damaged)
       await assert.rejects(storage.open(), { code: 'COORD_STORE_DAMAGED' })
-      const begun = damaged.operations
-      let hasCrashed = false
-      damaged.onOperation = (_, at) => (at === begun + index ? 'crash' : undefined)
-      const crashed = new Promise<void>((resolve) => {
-        damaged.onCrash = (): void => {
-          hasCrashed = true
-          resolve()
-        }
-      })
-      await Promise.race([crashed, storage.commit(reset)])
-      if (!hasCrashed) break
+      if (!(await damaged.crashesIn(() => storage.commit(reset), index))) break
       const survivor = damaged.after(nothingSurvives)
       if (outcomes.has('whole') || !(await isFound(survivor, model.state, `a reset cut at ${index}`))) {
         outcomes.add('whole')

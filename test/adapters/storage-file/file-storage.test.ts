@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { asCoordError } from '../../../adapters/storage-file/failures.ts'
@@ -18,7 +17,7 @@ import type { Storage } from '../../../lib/ports/index.ts'
 import { storageSuite } from '../../../lib/suites/index.ts'
 import { copyInUse } from '../../copy-in-use.ts'
 import { TempFolder } from '../../temp-folder.ts'
-import { storageOn } from './crash-runs.ts'
+import { opened, storageOn } from './crash-runs.ts'
 import { plain, record } from './model.ts'
 import { errorOf, everythingSurvives, nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
 
@@ -28,11 +27,11 @@ describe('storage-file', () => {
   describe('over files', () => {
     storageSuite({
       test: it,
-      async factory() {
-        const directory = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
+      factory() {
+        const directory = new TempFolder()
         return {
-          storage: () => new FileStorage(join(directory, 'deep', 'store'), { segmentBytes }),
-          dispose: () => rm(directory, { recursive: true }),
+          storage: () => new FileStorage(directory.at('deep', 'store'), { segmentBytes }),
+          dispose: async () => directory[Symbol.dispose](),
         }
       },
     })
@@ -100,9 +99,7 @@ describe('storage-file', () => {
   })
 
   it('writes one change at once, and nothing after one that failed', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     const before = disk.durableWrites
     for (let zxid = 1; zxid <= 5; zxid += 1) await storage.commit({ append: [record(zxid)] })
     assert.equal(disk.durableWrites, before + 5)
@@ -142,9 +139,7 @@ describe('storage-file', () => {
   })
 
   it('says that its directory was deleted when it opens a file there', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     disk.onOperation = (what) =>
       what.startsWith('open') ? { error: errorOf('ENOENT', 'no such file or directory'), effect: 'none' } : undefined
     await assert.rejects(storage.commit({ append: [record(1)] }), { message: /was deleted or replaced while/ })
@@ -152,9 +147,7 @@ describe('storage-file', () => {
   })
 
   it('uses its files again, and no more of them than it needs', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     const made = new Set<string>()
     disk.onOperation = (what) => {
       if (/^open spare.* new$/.test(what)) made.add(what)
@@ -176,9 +169,7 @@ describe('storage-file', () => {
   })
 
   it('makes no new file where a checkpoint lets go of four', async () => {
-    const disk = new VirtualFileDisk()
-    const storage = storageOn(disk)
-    await storage.open()
+    const { disk, storage } = await opened()
     const made: string[] = []
     for (let zxid = 1; zxid <= 64; zxid += 1) {
       await storage.commit({ append: [record(zxid, 3000)] })
@@ -202,9 +193,7 @@ describe('storage-file', () => {
     for (const survival of [nothingSurvives, everythingSurvives]) {
       const steps: string[] = []
       for (let cut = 0; cut === 0 || cut <= steps.length; cut += 1) {
-        const disk = new VirtualFileDisk()
-        const storage = storageOn(disk)
-        await storage.open()
+        const { disk, storage } = await opened()
         await storage.commit({ stage: { zxid: 1n, from: 0, chunks }, checkpoint: { zxid: 1n, chunks: 10 } })
         const crashed = new Promise<void>((resolve) => {
           disk.onCrash = resolve
@@ -229,9 +218,7 @@ describe('storage-file', () => {
   it('puts a long checkpoint on the disk while it is being staged, and fails with what failed then', async () => {
     const chunks = Array.from({ length: 4 }, (_, index) => new Uint8Array(0x4_0000).fill(index))
     for (const fails of [false, true]) {
-      const disk = new VirtualFileDisk()
-      const storage = storageOn(disk)
-      await storage.open()
+      const { disk, storage } = await opened()
       let syncs = 0
       disk.onOperation = (what) => {
         if (what !== 'sync staging') return undefined
@@ -272,8 +259,7 @@ describe('storage-file', () => {
         { checkpoint: { zxid: 1n, chunks: 2 } },
         { checkpoint: { zxid: 2n, chunks: 1 } },
       ]) {
-        const storage = storageOn(new VirtualFileDisk())
-        await storage.open()
+        const { storage } = await opened()
         await storage.commit({ stage: { zxid: 1n, from: 0, chunks: [new Uint8Array(3)] } })
         await assert.rejects(storage.commit(change), /staged/)
         await storage.close()
@@ -476,11 +462,11 @@ describe('storage-file', () => {
           )
         return undefined
       }
-      const opened = await second.open()
+      const found = await second.open()
       hasMore = writing !== undefined
       const outcome = (await writing) ?? 'COORD_STORE_LOCKED'
       outcomes.add(outcome)
-      const last = opened.records.at(-1)?.last
+      const last = found.records.at(-1)?.last
       if (outcome === 'acknowledged') assert.equal(last, 4n, `operation ${index}`)
       else assert.equal(outcome, 'COORD_STORE_LOCKED')
       await assert.rejects(first.commit({ append: [record(5)] }), { code: 'COORD_STORE_LOCKED' })
@@ -488,7 +474,7 @@ describe('storage-file', () => {
       const { records } = await storageOn(disk.after(nothingSurvives)).open()
       assert.deepEqual(
         records.map((one) => one.last),
-        [...opened.records.map((one) => one.last), 10n],
+        [...found.records.map((one) => one.last), 10n],
       )
     }
     assert.deepEqual([...outcomes].sort(), ['COORD_STORE_LOCKED', 'acknowledged'])

@@ -72,6 +72,16 @@ export class VirtualFileDisk {
     return new VirtualFileDisk(new Map([...names].map(([name, inode]) => [name, survivorOf(inode, survival)])))
   }
 
+  /** Does something, and crashes at its operation with this index. Returns whether it has come that far. */
+  crashesIn(act: () => Promise<unknown>, index: number): Promise<boolean> {
+    const begun = this.operations
+    this.onOperation = (_, at) => (at === begun + index ? 'crash' : undefined)
+    return new Promise((resolve, reject) => {
+      this.onCrash = (): void => resolve(true)
+      act().then(() => resolve(false), reject)
+    })
+  }
+
   /** The current state, all of it durable. */
   copy(): VirtualFileDisk {
     return new VirtualFileDisk(new Map([...this.#names].map(([name, { bytes }]) => [name, inodeOf(bytes)])))
