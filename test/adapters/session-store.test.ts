@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type SessionStore, sessionStore } from '../../adapters/session-store/index.ts'
 import { createTestEnsemble } from '../places/place.ts'
+import { testWith } from '../with-fixture.ts'
 
 const hour = 3_600_000
 
@@ -29,6 +30,8 @@ const call = (store: SessionStore, method: 'set' | 'touch', id: string, session:
 
 const destroy = (store: SessionStore, id: string): Promise<void> => ask((callback) => store.destroy(id, callback))
 
+const test = testWith(() => createTestEnsemble({ size: 1 }), 'coords')
+
 describe('the store for sessions', () => {
   it('knows at each process what another one has just written, and does not show the ids', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 1, max: 20 } })
@@ -46,8 +49,7 @@ describe('the store for sessions', () => {
   })
 
   for (const method of ['set', 'touch'] as const) {
-    it(`ends a session at its time after the last ${method}, and writes once for requests that come together`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1 })
+    test(`ends a session at its time after the last ${method}, and writes once for requests that come together`, async (ensemble) => {
       const [a] = ensemble.coords
       const store = sessionStore(a)
       const now = (): number => a.recipeContext().clock.wallNow()
@@ -68,9 +70,8 @@ describe('the store for sessions', () => {
     })
   }
 
-  it('stores the cookie of a touch, and nothing else of it', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const store = sessionStore(ensemble.coords[0])
+  test('stores the cookie of a touch, and nothing else of it', async (ensemble, [a]) => {
+    const store = sessionStore(a)
     const withAge = (originalMaxAge: number, user: string): object => ({ cookie: { originalMaxAge }, user })
     await ensemble.until(call(store, 'set', 'longer', withAge(1000, 'ann')))
     await ensemble.until(call(store, 'set', 'shorter', withAge(hour, 'bob')))
@@ -117,9 +118,7 @@ describe('the store for sessions', () => {
     }
   })
 
-  it('follows a fixed date, writes nothing for it, and takes any date', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('follows a fixed date, writes nothing for it, and takes any date', async (ensemble, [a]) => {
     const store = sessionStore(a)
     const now = a.recipeContext().clock.wallNow()
     const fixed = (expires: number | string, user = 'ann') => ({
@@ -181,9 +180,7 @@ describe('the store for sessions', () => {
     assert.deepEqual(await users(), [])
   })
 
-  it('names what is wrong with its arguments', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
+  test('names what is wrong with its arguments', async (_ensemble, [a]) => {
     assert.throws(() => sessionStore({} as never), /coord/)
     assert.throws(() => sessionStore(a, { ttl: 5 } as never), /'ttl'/)
     assert.throws(() => sessionStore(a, { idleMs: -1 }), /idleMs.*-1/)

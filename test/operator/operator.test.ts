@@ -7,17 +7,21 @@ import { createTestEnsemble } from '../../lib/testing/index.ts'
 const utf8 = new TextEncoder()
 const textOf = (data: string | undefined): string => Buffer.from(data ?? '', 'base64').toString()
 
-/** Three members, and the operator of the first; `b` and `c` are the others. */
+const ensembles: AsyncDisposable[] = []
+
+/** Three members that end with the test, and the operator of the first; `b` and `c` are the others. */
 async function threeMembers(seed: number) {
   const ensemble = await createTestEnsemble({ size: 3, seed })
+  ensembles.push(ensemble)
   const [a, b, c] = ensemble.coords
   return { ensemble, a, b, c, operator: new Operator(a) }
 }
 
 describe('an operator', () => {
+  afterEach(() => Promise.all(ensembles.splice(0).map((ensemble) => ensemble[Symbol.asyncDispose]())))
+
   it('sees who leads, who is missing and why, without and with a quorum', async () => {
     const { ensemble, a, b, c, operator } = await threeMembers(1)
-    await using _ = ensemble
     const before = operator.overview()
     assert.equal(before.name, a.member.name)
     assert.equal(before.leader, a.member.leader?.name)
@@ -33,7 +37,6 @@ describe('an operator', () => {
 
   it('sees the process, the member and the session behind each holder and each of those who wait', async () => {
     const { ensemble, b, c, operator } = await threeMembers(2)
-    await using _ = ensemble
     const held = await ensemble.until(b.lock('/locks/ledger'))
     const waiting = c.lock('/locks/ledger')
     const lease = await ensemble.until(c.semaphore('/permits', 2).acquire())
@@ -67,7 +70,6 @@ describe('an operator', () => {
 
   it('finds locks and sessions by path and process, from any place on', async () => {
     const { ensemble, b, c, operator } = await threeMembers(12)
-    await using _ = ensemble
     for (const name of ['a1', 'a2', 'a3']) await ensemble.until(b.lock(`/locks/${name}`))
     await ensemble.until(c.lock('/locks/b1'))
     void c.lock('/locks/a3').catch(() => {})
@@ -87,7 +89,6 @@ describe('an operator', () => {
 
   it('sees what each process has in all its sessions', async () => {
     const { ensemble, a, b, c, operator } = await threeMembers(13)
-    await using _ = ensemble
     for (let leaked = 0; leaked < 30; leaked += 1) await ensemble.until(b.openSession())
     await ensemble.until(c.lock('/locks/x'))
     await ensemble.until(c.create('/here', undefined, { mode: 'ephemeral' }))
@@ -110,7 +111,6 @@ describe('an operator', () => {
 
   it('gives up at once to free a lock when its member closes', async () => {
     const { ensemble, a, b, operator } = await threeMembers(14)
-    await using _ = ensemble
     void b.withLock('/locks/ledger', () => new Promise(() => {})).catch(() => {})
     await ensemble.advance(100)
     const begun = ensemble.now
@@ -123,7 +123,6 @@ describe('an operator', () => {
 
   it('sees what the application registered', async () => {
     const { ensemble, b, operator } = await threeMembers(3)
-    await using _ = ensemble
     await ensemble.until(b.create('/workers'))
     await ensemble.until(b.create('/workers/one', undefined, { mode: 'ephemeral' }))
     const { isHeld, registered } = await operator.lock('/workers')
@@ -136,7 +135,6 @@ describe('an operator', () => {
 
   it('frees a lock only when its holder has let go, and a term as well', async () => {
     const { ensemble, b, c, operator } = await threeMembers(4)
-    await using _ = ensemble
     const held = await ensemble.until(b.lock('/locks/ledger'))
     const next = c.lock('/locks/ledger').then((lock) => ({ lock, wasHeld: held.held }))
     const { freed, silent } = await ensemble.until(operator.free('/locks/ledger', { reason: 'stuck' }))
@@ -169,7 +167,6 @@ describe('an operator', () => {
     }
     for (const [path, run] of Object.entries(runs)) {
       const { ensemble, b, c, operator } = await threeMembers(4)
-      await using _ = ensemble
       let working = 0
       let most = 0
       let begun = 0
@@ -194,7 +191,6 @@ describe('an operator', () => {
 
   it('leaves a process that lets go its session, with all else that it holds', async () => {
     const { ensemble, b, c, operator } = await threeMembers(5)
-    await using _ = ensemble
     for (const holder of [b, c]) {
       const freed = await ensemble.until(holder.lock('/locks/ledger'))
       const kept = await ensemble.until(holder.lock('/locks/other'))
@@ -208,7 +204,6 @@ describe('an operator', () => {
 
   it('does not free what a process holds that does not answer', async () => {
     const { ensemble, b, c, operator } = await threeMembers(5)
-    await using _ = ensemble
     const held = await ensemble.until(b.lock('/locks/ledger'))
     const next = c.lock('/locks/ledger')
     ensemble.pause(b, 4_000)
@@ -222,7 +217,6 @@ describe('an operator', () => {
 
   it('ends the session of a process that hangs, and only when that cannot count on it any more', async () => {
     const { ensemble, b, c, operator } = await threeMembers(10)
-    await using _ = ensemble
     const held = await ensemble.until(b.lock('/locks/ledger'))
     const session = b.session.id
     let wasHeld: boolean | undefined
@@ -238,7 +232,6 @@ describe('an operator', () => {
 
   it('ends the session of a process at once that answers, but does not know the lock', async () => {
     const { ensemble, b, operator } = await threeMembers(11)
-    await using _ = ensemble
     const path = `/locks/x/${'0'.repeat(32)}__lock__`
     await ensemble.until(b.create('/locks/x', undefined, { parents: true }))
     await ensemble.until(b.create(path, undefined, { mode: 'ephemeral-sequential' }))
@@ -250,7 +243,6 @@ describe('an operator', () => {
 
   it('reads and changes the tree, past every ACL', async () => {
     const { ensemble, b, operator } = await threeMembers(6)
-    await using _ = ensemble
     const acl = [{ scheme: 'digest', id: 'x:y', permissions: 'r' }]
     await ensemble.until(b.create('/config', utf8.encode('1'), { acl }))
     for (const name of ['a', 'b', 'c'])
@@ -270,7 +262,6 @@ describe('an operator', () => {
 
   it('sees whose session changed a value last', async () => {
     const { ensemble, b, operator } = await threeMembers(9)
-    await using _ = ensemble
     await ensemble.until(b.create('/config', utf8.encode('1')))
     await ensemble.until(b.multi(['/x', '/y'].map((path) => ({ type: 'create', path }) as const)))
     await ensemble.advance(1000)
@@ -284,7 +275,6 @@ describe('an operator', () => {
 
   it('says whether a member can be stopped', async () => {
     const { ensemble, a, b, c, operator } = await threeMembers(7)
-    await using _ = ensemble
     assert.equal((await ensemble.until(operator.mayStop())).mayStop, true)
     assert.equal((await ensemble.until(operator.mayStop(b.member.name))).mayStop, true)
     ensemble.crash(c)
@@ -298,7 +288,6 @@ describe('an operator', () => {
 
   it('hears of a session that expired elsewhere, and what went with it', async () => {
     const { ensemble, b, operator } = await threeMembers(8)
-    await using _ = ensemble
     const held = await ensemble.until(b.lock('/locks/ledger'))
     const session = `0x${b.session.id.toString(16)}`
     ensemble.crash(b)

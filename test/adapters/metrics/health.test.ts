@@ -6,7 +6,9 @@ import { setTimeout } from 'node:timers/promises'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { type Health, health } from 'embedded-coord/adapters/metrics'
 import { createTestEnsemble } from 'embedded-coord/testing'
+import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
 import { listenOn } from '../../loopback.ts'
+import { testWith } from '../../with-fixture.ts'
 
 /** The answer to a probe, from a minimal server. */
 async function probe(coord: Coord, name: keyof Health, url = '/'): Promise<{ status: number; text: string }> {
@@ -16,10 +18,11 @@ async function probe(coord: Coord, name: keyof Health, url = '/'): Promise<{ sta
     const response = await fetch(`http://127.0.0.1:${port}${url}`)
     return { status: response.status, text: await response.text() }
   } finally {
-    server.closeAllConnections()
-    server.close()
+    await closeServer(server)
   }
 }
+
+const test = testWith(() => createTestEnsemble({ size: 3, seed: 7 }), 'coords')
 
 describe('health', () => {
   it('tells a member that serves from one that does not, and both from a dead process', async () => {
@@ -40,9 +43,7 @@ describe('health', () => {
     assert.equal((await probe(removed, 'live')).status, 503)
   })
 
-  it('says without a quorum that the process lives, and is not ready', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const [a, b, c] = ensemble.coords
+  test('says without a quorum that the process lives, and is not ready', async (ensemble, [a, b, c]) => {
     ensemble.partition([a], [b, c])
     await ensemble.advance(5000)
     assert.deepEqual(await probe(a, 'ready'), { status: 503, text: 'not ready: noQuorum\n' })
@@ -50,18 +51,14 @@ describe('health', () => {
     assert.equal((await probe(b, 'ready')).status, 200)
   })
 
-  it('lets a member stop while the others are a quorum', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const [a, b] = ensemble.coords
+  test('lets a member stop while the others are a quorum', async (ensemble, [a, b]) => {
     assert.deepEqual(await probe(a, 'canStop'), { status: 200, text: 'may stop\n' })
     ensemble.crash(b)
     await ensemble.advance(1000)
     assert.equal((await probe(a, 'mayStop')).status, 503)
   })
 
-  it('waits for a quorum of the others, if it is asked to', async () => {
-    await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const [a, b] = ensemble.coords
+  test('waits for a quorum of the others, if it is asked to', async (ensemble, [a, b]) => {
     ensemble.crash(b)
     await ensemble.advance(1000)
     const waiting = probe(a, 'mayStop', '/may-stop?wait=30')
@@ -90,8 +87,7 @@ describe('health', () => {
     socket.write('GET /?wait=3600 HTTP/1.1\r\nHost: a\r\n\r\n')
     while (asked < 2) await setTimeout(10)
     socket.destroy()
-    const closed = new Promise((resolve) => server.close(resolve))
-    await closed
+    await new Promise((resolve) => server.close(resolve))
     const before = asked
     await setTimeout(600)
     assert.ok(asked <= before, 'nobody waits for the answer')

@@ -1,6 +1,6 @@
 /** The metrics of members, exported by the real prom-client. */
 import assert from 'node:assert/strict'
-import { joinEnsemble } from 'embedded-coord'
+import { type Coord, joinEnsemble } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { Gauge, Registry } from 'prom-client'
@@ -9,6 +9,12 @@ import { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import { Znode } from '../../../lib/core/tree/znode.ts'
 import { leaderFirst } from '../../coords.ts'
 import { sampleOf, scrape } from './scrape.ts'
+
+function observed(coord: Coord): Registry {
+  const registry = new Registry()
+  observe(coord, registry)
+  return registry
+}
 
 /** Seconds by histogram. */
 const sumOf = (samples: Awaited<ReturnType<typeof scrape>>, name: string): number =>
@@ -31,8 +37,7 @@ function spyOn(prototype: object, called: string[]): (() => void)[] {
 describe('observe with prom-client', () => {
   it('exports each metric on each member, 0 where it does not apply', async () => {
     await using coord = await joinEnsemble({ name: 'orders-1' })
-    const registry = new Registry()
-    observe(coord, registry)
+    const registry = observed(coord)
     await coord.create('/a', new Uint8Array(100))
     const samples = await scrape(registry)
     // Those of jobs and queues are shown where there are any.
@@ -55,8 +60,7 @@ describe('observe with prom-client', () => {
   it('follows the conventions of Prometheus, with few series and no label that grows with use', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, seed: 7 })
     const [first] = ensemble.coords
-    const registry = new Registry()
-    observe(first, registry)
+    const registry = observed(first)
     const samples = await scrape(registry)
     assert.ok(samples.length <= 150, `${samples.length} series`)
     for (const { name, labels } of samples) {
@@ -74,13 +78,7 @@ describe('observe with prom-client', () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
     const { coords } = ensemble
     const [leader, other, third] = leaderFirst(coords)
-    const registries = new Map(
-      coords.map((coord) => {
-        const registry = new Registry()
-        observe(coord, registry)
-        return [coord, registry]
-      }),
-    )
+    const registries = new Map(coords.map((coord) => [coord, observed(coord)]))
     const scraped = (coord: typeof leader) => scrape(registries.get(coord) as Registry)
 
     ensemble.pause(other, 1500)
@@ -109,8 +107,7 @@ describe('observe with prom-client', () => {
   it('measures commits, syncs of the store and waits for locks', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, durable: true, syncMs: 40 })
     const [a, b] = ensemble.coords
-    const registry = new Registry()
-    observe(b, registry)
+    const registry = observed(b)
     const before = await scrape(registry)
     await ensemble.until(b.create('/written'))
     const held = await ensemble.until(a.lock('/lock'))
@@ -138,16 +135,11 @@ describe('observe with prom-client', () => {
 
   it('counts an outage as the duration of the commit that it delayed', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7 })
-    const { coords } = ensemble
-    const [leader, other] = leaderFirst(coords)
-    const registry = new Registry()
-    observe(other, registry)
+    const [leader, other, third] = leaderFirst(ensemble.coords)
+    const registry = observed(other)
     await ensemble.until(other.create('/before'))
     const before = sumOf(await scrape(registry), 'commit_duration')
-    ensemble.partition(
-      [leader],
-      coords.filter((coord) => coord !== leader),
-    )
+    ensemble.partition([leader], [other, third])
     const writing = other.create('/during')
     const startedAt = sumOf(await scrape(registry), 'commit_duration')
     assert.equal(startedAt, before)
@@ -200,8 +192,7 @@ describe('observe with prom-client', () => {
 
   it('asks nothing of the tree that takes longer where it is larger', async () => {
     await using coord = await joinEnsemble()
-    const registry = new Registry()
-    observe(coord, registry)
+    const registry = observed(coord)
     await coord.create('/a/b/c', undefined, { parents: true })
     const called: string[] = []
     const restore = [DataTree.prototype, Znode.prototype].flatMap((prototype) => spyOn(prototype, called))

@@ -1,7 +1,8 @@
 /** The answers of the operators' page to browsers, other sites and frameworks. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, request as send } from 'node:http'
+import { createServer, type IncomingMessage, type Server, request as send } from 'node:http'
+import { buffer } from 'node:stream/consumers'
 import type { Coord } from 'embedded-coord'
 import { digestId, joinEnsemble } from 'embedded-coord'
 import {
@@ -11,9 +12,11 @@ import {
   operatorPage,
   serveOperatorPage,
 } from 'embedded-coord/adapters/operator'
+import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
 import type { History, JobsView, WorkList } from '../../../adapters/operator/answers.ts'
 import { SystemClock } from '../../../lib/runtime/machine/system-clock.ts'
 import { listenOn } from '../../loopback.ts'
+import { giveUp } from '../../operator/many-jobs.ts'
 import { rejectsWith, until } from '../../sockets/fixture.ts'
 
 interface Answer {
@@ -29,19 +32,10 @@ interface Asked {
 }
 
 /** `fetch` adds headers, and hides some. */
-function ask(url: string, { method = 'GET', headers = {}, body = '' }: Asked = {}): Promise<Answer> {
-  return new Promise((resolve, reject) => {
-    const asking = send(url, { method, headers }, (response) => {
-      const chunks: Buffer[] = []
-      response.on('data', (chunk: Buffer) => chunks.push(chunk))
-      response.on('end', () => {
-        const { statusCode: status = 0, headers } = response
-        resolve({ status, headers, text: Buffer.concat(chunks).toString('latin1') })
-      })
-    })
-    asking.on('error', reject)
-    asking.end(body)
-  })
+async function ask(url: string, { method = 'GET', headers = {}, body = '' }: Asked = {}): Promise<Answer> {
+  const [response] = (await once(send(url, { method, headers }).end(body), 'response')) as [IncomingMessage]
+  const text = (await buffer(response)).toString('latin1')
+  return { status: response.statusCode ?? 0, headers: response.headers, text }
 }
 
 const fromPage = { 'x-embedded-coord': 'change', 'sec-fetch-site': 'same-origin', 'content-type': 'application/json' }
@@ -56,26 +50,22 @@ const messageOf = ({ text }: Answer): string => (JSON.parse(text) as { readonly 
 
 describe('the operators’ page', () => {
   let coord: Coord<string>
-  const closing: (() => unknown)[] = []
+  const servers: Server[] = []
 
   before(async () => {
     coord = await joinEnsemble({ name: 'orders-1', valueEncoding: 'utf8' })
     await coord.create('/config', 'red')
   })
   after(async () => {
-    for (const close of closing) close()
+    await Promise.all(servers.map(closeServer))
     await coord.close()
   })
 
   /** An application's server, with the page under any path. */
   async function serve(handle: (...args: Parameters<OperatorPage>) => unknown): Promise<string> {
     const server = createServer((request, response) => void handle(request, response))
-    const port = await listenOn(server)
-    closing.push(() => {
-      server.close()
-      server.closeAllConnections()
-    })
-    return `http://127.0.0.1:${port}/admin/coord`
+    servers.push(server)
+    return `http://127.0.0.1:${await listenOn(server)}/admin/coord`
   }
 
   const served = (access: OperatorAccess, options: OperatorPageOptions = {}): Promise<string> =>
@@ -168,9 +158,8 @@ describe('the operators’ page', () => {
       const page = operatorPage(coord, { authorize: () => 'change' })
       const parsing = (leave: boolean): Promise<string> =>
         serve(async (request, response) => {
-          const chunks: Buffer[] = []
-          for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk)
-          const body: unknown = chunks.length === 0 ? undefined : JSON.parse(Buffer.concat(chunks).toString())
+          const bytes = await buffer(request)
+          const body: unknown = bytes.length === 0 ? undefined : JSON.parse(bytes.toString())
           await page(leave ? Object.assign(request, { body }) : request, response)
         })
       const body = { path: '/config', version: await version(), hex: '70696e6b' }
@@ -227,14 +216,7 @@ describe('the operators’ page', () => {
     })
 
     it('submit failed jobs again in parts, and find none by values that are hidden', async () => {
-      const jobs = coord.jobs('letters')
-      const worker = await jobs.work((_, run) => {
-        run.retryInMs = Number.POSITIVE_INFINITY
-        throw new Error('no stamp')
-      })
-      worker.on('failed', () => {})
-      for (const letter of ['to ann', 'to bob']) await (await jobs.submit(letter)).result().catch(() => {})
-      await worker.close()
+      await giveUp(coord, 'letters', 'no stamp', ['to ann', 'to bob'])
       const hiding = await serve(operatorPage(coord, { authorize: () => 'change', values: false }))
       const url = await served('change')
       const found = async (page: string): Promise<readonly (string | undefined)[]> => {
