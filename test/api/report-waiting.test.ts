@@ -2,18 +2,11 @@ import assert from 'node:assert/strict'
 import { reportOutages, reportWaiting, tellerOf } from '../../lib/api/report-waiting.ts'
 import type { Coord } from '../../lib/index.ts'
 import { createTestEnsemble } from '../../lib/testing/index.ts'
+import { warningsDuring } from '../uncaught.ts'
 
 /** The warnings of the process while `act` runs. */
-async function warningsOf(act: () => Promise<void>): Promise<string[]> {
-  const warnings: string[] = []
-  const onWarning = ({ message }: Error): void => void warnings.push(message)
-  process.on('warning', onWarning)
-  await act()
-  // Warnings are emitted in a later turn.
-  await new Promise((resolve) => setImmediate(resolve))
-  process.off('warning', onWarning)
-  return warnings
-}
+const warningsOf = async (act: () => Promise<void>): Promise<string[]> =>
+  (await warningsDuring(act)).map(({ message }) => message)
 
 /** What is told within a time in which this is waited for. */
 async function told(

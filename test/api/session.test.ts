@@ -1,45 +1,8 @@
 /** A session whose link is the test's. */
 import assert from 'node:assert/strict'
-import { Session } from '../../lib/api/session.ts'
-import { codecOf, type ValueCodec } from '../../lib/api/values.ts'
 import { zxidOf } from '../../lib/core/zab/zxid.ts'
-import type { SessionCall, SessionDoor, SessionItem } from '../../lib/ports/session-link.ts'
-import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
-import { SystemEntropy } from '../../lib/runtime/machine/system-entropy.ts'
-
-interface Opened {
-  readonly session: Session<Uint8Array>
-  readonly calls: SessionCall[]
-  deliver(item: SessionItem): void
-}
-
-function open(): Opened {
-  const calls: SessionCall[] = []
-  let deliver: ((item: SessionItem) => void) | undefined
-  const door: SessionDoor = {
-    open: (_opening, to) => {
-      deliver = to
-      return {
-        id: 1n as never,
-        password: new Uint8Array(16),
-        timeoutMs: 1_000,
-        level: 1,
-        call: (call) => calls.push(call),
-        touch: () => {},
-        abandon: () => {},
-      }
-    },
-  }
-  const options = {
-    door,
-    clock: new SystemClock(),
-    entropy: new SystemEntropy(),
-    timeoutMs: 1_000,
-    requestTimeoutMs: 1_000,
-  }
-  const session = new Session(options, codecOf('view') as ValueCodec<Uint8Array>)
-  return { session, calls, deliver: (item) => deliver?.(item) }
-}
+import type { SessionCall, SessionItem } from '../../lib/ports/session-link.ts'
+import { linkedSession } from './linked-session.ts'
 
 const at = (counter: number) => zxidOf(1, counter)
 const lost = (counter: number): SessionItem => ({ kind: 'state', state: 'lost', reason: 'test', seen: at(counter) })
@@ -51,7 +14,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 describe('a session that takes the place of a lost one', () => {
   it('goes on from what its listeners have heard, also where one in between was lost before it could', async () => {
-    const first = open()
+    const first = linkedSession()
     const watching = first.session.exists('/n', { watch: () => {} })
     const [watch] = first.calls
     assert.ok(watch !== undefined)
@@ -60,7 +23,7 @@ describe('a session that takes the place of a lost one', () => {
     await turn()
     first.deliver(lost(7))
 
-    const second = open()
+    const second = linkedSession()
     second.session.watches.inherit(first.session.watches)
     const [resume] = resumes(second.calls)
     assert.deepEqual([resume?.patient, resume?.read.type === 'resumeWatches' && resume.read.seen], [true, at(7)])
@@ -76,7 +39,7 @@ describe('a session that takes the place of a lost one', () => {
     await turn()
     assert.equal(second.session.watches.seen, at(7))
 
-    const third = open()
+    const third = linkedSession()
     third.session.watches.inherit(second.session.watches)
     const [again] = resumes(third.calls)
     assert.ok(again?.read.type === 'resumeWatches')
@@ -91,7 +54,7 @@ describe('a session that takes the place of a lost one', () => {
 
 describe('a session that has written much at once', () => {
   async function writes(count: number, state: 'connected' | 'suspended'): Promise<readonly SessionCall[]> {
-    const opened = open()
+    const opened = linkedSession()
     const { session, calls } = opened
     opened.deliver({ kind: 'state', state: 'connected', reason: 'test', seen: at(0) })
     opened.deliver({ kind: 'state', state, reason: 'test', seen: at(0) })

@@ -2,16 +2,13 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { connect } from '../../adapters/clients/client.ts'
-import { Session } from '../../lib/api/session.ts'
-import { codecOf, type ValueCodec } from '../../lib/api/values.ts'
+import type { Session } from '../../lib/api/session.ts'
 import { CoordError, type ErrorCode, errorCodes } from '../../lib/base/errors.ts'
 import { zxidOf } from '../../lib/core/zab/zxid.ts'
 import { type Coord, joinEnsemble, verifySnapshot } from '../../lib/index.ts'
-import type { SessionDoor } from '../../lib/ports/session-link.ts'
-import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
-import { SystemEntropy } from '../../lib/runtime/machine/system-entropy.ts'
 import { createTestEnsemble } from '../places/place.ts'
 import { TempFolder } from '../temp-folder.ts'
+import { linkedSession } from './linked-session.ts'
 
 /** Awaits what fails, as an application does, and returns the error. */
 async function ofApplication(call: () => Promise<unknown>): Promise<CoordError> {
@@ -31,25 +28,10 @@ function assertNamed(error: CoordError, what: string): void {
 
 /** A session whose calls all fail. */
 function failingSession(code: ErrorCode): Session<Uint8Array> {
-  const door: SessionDoor = {
-    open: (_opening, deliver) => ({
-      id: 1n as never,
-      password: new Uint8Array(16),
-      timeoutMs: 1_000,
-      level: 1,
-      call: ({ id }) => {
-        const result = { type: 'error', code } as const
-        setImmediate(() => deliver({ kind: 'reply', id, result, zxid: zxidOf(1, 1) }))
-      },
-      touch: () => {},
-      abandon: () => {},
-    }),
-  }
-  const surroundings = { clock: new SystemClock(), entropy: new SystemEntropy() }
-  return new Session(
-    { ...surroundings, door, timeoutMs: 1_000, requestTimeoutMs: 1_000 },
-    codecOf('view') as ValueCodec<Uint8Array>,
-  )
+  const { session, deliver } = linkedSession(({ id }) => {
+    setImmediate(() => deliver({ kind: 'reply', id, result: { type: 'error', code }, zxid: zxidOf(1, 1) }))
+  })
+  return session
 }
 
 describe('the stack of an error has the function of the application', () => {

@@ -42,56 +42,48 @@ function passed(host: Host, happens: () => void): number {
   return host.clock.now() - before
 }
 
-const isAbout = (actual: number, expected: number, above: number): void =>
-  assert.ok(actual >= expected - 1e-6 && actual <= expected + above, `${actual}, not ${expected}`)
+/** The clock counts `ms` during an action: never less, and at most `moreMs` more. */
+function assertCounts(host: Host, { ms, moreMs = 25 }: { ms: number; moreMs?: number }, happens: () => void): void {
+  const actual = passed(host, happens)
+  assert.ok(actual >= ms - 1e-6 && actual <= ms + moreMs, `${actual}, not ${ms}`)
+}
 
 describe('the clock that includes suspensions', () => {
   it('knows of a suspension when it is first read, and never counts too little', () => {
     for (const ms of [30, 1234.5, 4000, 86_400_000]) {
       const host = new Host()
       host.run(3.3)
-      isAbout(
-        passed(host, () => host.suspend(ms)),
-        ms,
-        25,
-      )
-      isAbout(
-        passed(host, () => host.run(10_000)),
-        10_000,
-        25,
-      )
+      assertCounts(host, { ms }, () => host.suspend(ms))
+      assertCounts(host, { ms: 10_000 }, () => host.run(10_000))
     }
   })
 
   it('takes no wall clock that is set for a suspension', () => {
     const host = new Host()
     for (const step of [3_600_000, -3_600_000, 56 * 365 * 86_400_000, -400, 20]) {
-      const ms = passed(host, () => {
+      assertCounts(host, { ms: 7, moreMs: 0.001 }, () => {
         host.wallMs += step
         host.run(7)
       })
-      isAbout(ms, 7, 0.001)
     }
     assert.equal(host.clock.suspendedMs, 0)
   })
 
   it('notices a suspension that the wall clock does not show', () => {
     const host = new Host()
-    const ms = passed(host, () => {
+    assertCounts(host, { ms: 60_050 }, () => {
       host.suspend(60_000)
       host.wallMs -= 60_000
       host.run(50)
     })
-    isAbout(ms, 60_050, 25)
   })
 
   it('notices one that came with a wall clock that was set', () => {
     const host = new Host()
-    const ms = passed(host, () => {
+    assertCounts(host, { ms: 9000 }, () => {
       host.suspend(9000)
       host.wallMs -= 3_600_000
     })
-    isAbout(ms, 9000, 25)
   })
 
   it('adds short suspensions up', () => {
@@ -109,23 +101,18 @@ describe('the clock that includes suspensions', () => {
   it('runs as fast as the monotonic clock where nothing happens, however the uptime is rounded', () => {
     for (const grainMs of [10, 1000]) {
       const host = new Host(grainMs)
-      const ms = passed(host, () => {
+      assertCounts(host, { ms: 20_000 * 13.37, moreMs: 0.01 }, () => {
         for (let count = 0; count < 20_000; count++) {
           host.run(13.37)
           host.clock.now()
         }
       })
-      isAbout(ms, 20_000 * 13.37, 0.01)
     }
   })
 
   it('notices long suspensions where the uptime is known in whole seconds', () => {
     const host = new Host(1000)
-    isAbout(
-      passed(host, () => host.suspend(5000)),
-      5000,
-      2500,
-    )
+    assertCounts(host, { ms: 5000, moreMs: 2500 }, () => host.suspend(5000))
   })
 
   it('goes on from an uptime that became another one', () => {
@@ -135,11 +122,7 @@ describe('the clock that includes suspensions', () => {
     host.bootMs -= 70_000_000
     host.run(60)
     host.clock.now()
-    isAbout(
-      passed(host, () => host.suspend(4000)),
-      4000,
-      25,
-    )
+    assertCounts(host, { ms: 4000 }, () => host.suspend(4000))
   })
 
   it('reads the uptime rarely', () => {

@@ -86,11 +86,8 @@ describe('reports of deaths', () => {
 
   it('are made by one member after the other', async () => {
     const { scheduler, lives, reports, deaths } = bench()
-    for (const [session, life] of [
-      [one, 'a'],
-      [two, 'dead'],
-    ] as const)
-      deaths.note(session, ownedBy(life))
+    deaths.note(one, ownedBy('a'))
+    deaths.note(two, ownedBy('dead'))
     lives.tell('a', 'alive')
     lives.tell('dead', 'dead')
     await scheduler.advance(1500)
@@ -156,11 +153,8 @@ describe('reports of deaths', () => {
 
   it('let a process wait for the end of the sessions of those that were dead when it started', async () => {
     const { scheduler, lives, deaths } = bench()
-    for (const [session, life] of [
-      [one, 'dead'],
-      [two, 'alive'],
-    ] as const)
-      deaths.note(session, ownedBy(life))
+    deaths.note(one, ownedBy('dead'))
+    deaths.note(two, ownedBy('alive'))
     let isSettled = false
     void deaths.settled(new AbortController().signal).then(() => {
       isSettled = true

@@ -14,6 +14,7 @@ import { VirtualNetwork } from '../../lib/testing/virtual-network.ts'
 import { decodeHandshake, encodeHandshake, type Introduction, protocolVersion } from '../../lib/wire/handshake.ts'
 import { encodeMessage } from '../../lib/wire/messages.ts'
 import { instead } from '../instead.ts'
+import { testWith } from '../with-fixture.ts'
 
 /** No answers: a dial waits until it is given up. */
 class SilentTransport {
@@ -38,11 +39,12 @@ interface End {
 }
 
 /** Members on one virtual network, named by their ids, which are also their addresses. */
-class Neighbourhood {
+class Neighbourhood implements AsyncDisposable {
   readonly scheduler = new Scheduler()
   readonly network: VirtualNetwork
   readonly random: Random
   readonly #seed: number
+  readonly #ends: End[] = []
 
   constructor(seed: number) {
     this.#seed = seed
@@ -79,7 +81,9 @@ class Neighbourhood {
     )
     await links.listen()
     links.start({ id: id as MemberId, name: id, address })
-    return { links, told, warnings, messages, process }
+    const end = { links, told, warnings, messages, process }
+    this.#ends.push(end)
+    return end
   }
 
   /** a and b, with a link between them. */
@@ -89,7 +93,13 @@ class Neighbourhood {
     await this.scheduler.advance(200)
     return ends
   }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#ends.filter(({ process }) => !process.isDead).map(({ links }) => links.close()))
+  }
 }
+
+const test = testWith(() => new Neighbourhood(1), 'scheduler')
 
 /** A closed connection stays as it is: the process at its other end stands still. */
 function withoutLeave(transport: Transport): Transport {
@@ -144,9 +154,7 @@ describe('the links of a member', () => {
     ['a', 'b'],
     ['b', 'a'],
   ] as const) {
-    it(`leave a link alone that is up: ${early}, who was there first, dials ${late} again`, async () => {
-      const neighbourhood = new Neighbourhood(1)
-      const { scheduler } = neighbourhood
+    test(`leave a link alone that is up: ${early}, who was there first, dials ${late} again`, async (neighbourhood, scheduler) => {
       const first = await neighbourhood.begin(early)
       // No member is there yet, so it retries, later and later.
       first.links.want([late])
@@ -160,13 +168,10 @@ describe('the links of a member', () => {
       first.links.want([late])
       await scheduler.advance(10_000)
       assert.deepEqual([first.told, second.told], [[`up ${late}`], [`up ${early}`]])
-      await Promise.all([first.links.close(), second.links.close()])
     })
   }
 
-  it('are dialed no more once they are up, under whatever address and by either side, until they are lost', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler } = neighbourhood
+  test('are dialed no more once they are up, under whatever address and by either side, until they are lost', async (neighbourhood, scheduler) => {
     const dials: string[] = []
     // Each member also listens at another spelling of its address, and does not name that.
     const noting = (transport: Transport): Transport => {
@@ -188,13 +193,10 @@ describe('the links of a member', () => {
     ends[0].links.closeLink('b' as MemberId, 'for the test')
     await scheduler.advance(500)
     for (const { told } of ends) assert.match(told.at(-1) ?? '', /^up/)
-    await Promise.all(ends.map(({ links }) => links.close()))
   })
 
-  it('are down when this member has closed them, also where the other one stands still', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler } = neighbourhood
-    const other = await neighbourhood.begin('b')
+  test('are down when this member has closed them, also where the other one stands still', async (neighbourhood, scheduler) => {
+    await neighbourhood.begin('b')
     const own = await neighbourhood.begin('a', withoutLeave)
     own.links.want(['b'])
     await scheduler.advance(200)
@@ -203,12 +205,9 @@ describe('the links of a member', () => {
     assert.deepEqual(own.told, ['up b'], 'not inside the call')
     await scheduler.advance(1)
     assert.deepEqual(own.told, ['up b', 'down b: silent for too long'])
-    await Promise.all([own.links.close(), other.links.close()])
   })
 
-  it('have taken what they were given to send: its bytes may be used again at once', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler } = neighbourhood
+  test('have taken what they were given to send: its bytes may be used again at once', async (neighbourhood, scheduler) => {
     const [lower, higher] = await neighbourhood.beginLinked()
     const commits = Array.from({ length: 300 }, (_, index) => zxidOf(1, index + 1))
     // Turns of one message, of a few, and of more than an earlier frame's buffer can hold.
@@ -223,17 +222,14 @@ describe('the links of a member', () => {
     }
     const received = higher.messages.map((message) => message.type === 'commit' && message.committed)
     assert.deepEqual(received, commits)
-    await Promise.all([lower.links.close(), higher.links.close()])
   })
 
-  it('release the buffers of a busy time after a pause', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler } = neighbourhood
+  test('release the buffers of a busy time after a pause', async (neighbourhood, scheduler) => {
     const buffers: number[] = []
     const own = await neighbourhood.begin('a', (transport) =>
       withSend(transport, (frame) => buffers.push(frame.buffer.byteLength)),
     )
-    const other = await neighbourhood.begin('b')
+    await neighbourhood.begin('b')
     own.links.want(['b'])
     await scheduler.advance(200)
     for (const count of [30_000, 100]) {
@@ -244,13 +240,12 @@ describe('the links of a member', () => {
     }
     const large = buffers.findIndex((bytes) => bytes > 100_000)
     assert.ok(large !== -1 && buffers.slice(large + 1).every((bytes) => bytes < 10_000), buffers.join(', '))
-    await Promise.all([own.links.close(), other.links.close()])
   })
 
   it('leave one link where both dial at once, at the start and when it is lost', async () => {
     let replaced = 0
     for (let seed = 1; seed <= 50; seed++) {
-      const neighbourhood = new Neighbourhood(seed)
+      await using neighbourhood = new Neighbourhood(seed)
       const { scheduler, random } = neighbourhood
       const [lower, higher] = [await neighbourhood.begin('a'), await neighbourhood.begin('b')] as const
       lower.links.want(['b'])
@@ -267,14 +262,13 @@ describe('the links of a member', () => {
       await scheduler.advance(5000)
       for (const { told } of ends) assert.match(told.at(-1) ?? '', /^up/, `seed ${seed}`)
       replaced += lower.told.length + higher.told.length - 4
-      await Promise.all(ends.map(({ links }) => links.close()))
     }
     assert.ok(replaced < 25, `${replaced} links were replaced`)
   })
 
   it('replace a link of which the other end has gone without a word, once that is noticed there', async () => {
     for (const noticing of ['a', 'b'] as const) {
-      const neighbourhood = new Neighbourhood(1)
+      await using neighbourhood = new Neighbourhood(1)
       const { scheduler, network } = neighbourhood
       const ends = { a: await neighbourhood.begin('a'), b: await neighbourhood.begin('b') }
       const other = noticing === 'a' ? 'b' : 'a'
@@ -285,13 +279,12 @@ describe('the links of a member', () => {
       network.resetHalf(ends[noticing].process, ends[other].process)
       await scheduler.advance(10_000)
       for (const { told } of Object.values(ends)) assert.equal(told.length, 3, told.join(', '))
-      await Promise.all([ends.a.links.close(), ends.b.links.close()])
     }
   })
 
   it('LG15: refuse a process that runs with a copy of the store of a linked member, and take it once that one has ended', async () => {
     for (const dialer of ['the copy', 'the member'] as const) {
-      const neighbourhood = new Neighbourhood(1)
+      await using neighbourhood = new Neighbourhood(1)
       const { scheduler } = neighbourhood
       const [a, b] = await neighbourhood.beginLinked()
       const copy = await neighbourhood.begin('b', undefined, 'b2')
@@ -308,15 +301,12 @@ describe('the links of a member', () => {
       b.process.kill()
       await scheduler.advance(15_000)
       assert.deepEqual(copy.told, ['up a'])
-      await Promise.all([a, copy].map(({ links }) => links.close()))
     }
   })
 
-  it('end with a stranger who takes too long, and go on with others meanwhile', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler, network } = neighbourhood
+  test('end with a stranger who takes too long, and go on with others meanwhile', async (neighbourhood, scheduler) => {
     const lower = await neighbourhood.begin('a')
-    const { transport, about, ended } = strangerOf(network, scheduler)
+    const { transport, about, ended } = strangerOf(neighbourhood)
     const hello = encodeHandshake({ type: 'hello', ...about })
     // Nothing; a hello, and no proof; and one hello after the other, which is out of turn.
     const said: readonly (readonly Uint8Array[])[] = [[], [hello], [hello, hello]]
@@ -333,17 +323,14 @@ describe('the links of a member', () => {
     await scheduler.advance(200)
     assert.equal(ended.length, 3)
     assert.deepEqual([lower.told, higher.told], [['up b'], ['up a']])
-    await Promise.all([lower.links.close(), higher.links.close()])
   })
 
-  it('answer none who says that it is another, or sends on what it was sent', async () => {
-    const neighbourhood = new Neighbourhood(1)
-    const { scheduler, network } = neighbourhood
+  test('answer none who says that it is another, or sends on what it was sent', async (neighbourhood, scheduler) => {
     const lower = await neighbourhood.begin('a')
     const higher = await neighbourhood.begin('b')
     higher.links.want(['a'])
     await scheduler.advance(100)
-    const { transport, about, ended } = strangerOf(network, scheduler)
+    const { transport, about, ended } = strangerOf(neighbourhood)
     let welcomes = 0
     // In the name of c, who is away: with the other side's proof, and with its own messages.
     for (const reflect of ['proof', 'welcome', 'hello'] as const) {
@@ -362,12 +349,11 @@ describe('the links of a member', () => {
     await scheduler.advance(1000)
     assert.deepEqual([welcomes, ended.length], [3, 3])
     assert.deepEqual([lower.told, higher.told], [['up b'], ['up a']])
-    await Promise.all([lower.links.close(), higher.links.close()])
   })
 })
 
 /** A peer on the network without a secret. */
-function strangerOf(network: VirtualNetwork, scheduler: Scheduler) {
+function strangerOf({ network, scheduler }: Neighbourhood) {
   const process = new VirtualProcess('stranger', scheduler, { offsetMs: 0, rate: 1, timersFirst: false })
   const random = new Random(1, 'stranger')
   const about: Introduction = {

@@ -1,5 +1,6 @@
 /** Proofs of a process's death, and everything that is none. */
 import assert from 'node:assert/strict'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, linkSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -42,10 +43,6 @@ async function findingOf(sockets: readonly LifeSocket[]): Promise<string> {
   return finding.type
 }
 
-const removeAll = (sockets: readonly LifeSocket[]): void => {
-  for (const { path } of sockets) rmSync(path, { force: true })
-}
-
 describe('the life of a process', function () {
   this.timeout(60_000)
   let processes: LivingProcesses
@@ -54,7 +51,13 @@ describe('the life of a process', function () {
     if (!showsLives(livesDirectory)) this.skip()
     processes = new LivingProcesses()
   })
+  // The files of their lives go, too.
   after(() => processes?.[Symbol.dispose]())
+
+  async function startLiving(): Promise<{ child: ChildProcess; sockets: readonly LifeSocket[] }> {
+    const { child, line } = await processes.start(live)
+    return { child, sockets: socketsFrom(line) }
+  }
 
   it('ends with the process, of many at once, and not before', async () => {
     const started = await Promise.all(Array.from({ length: 8 }, () => processes.start(live)))
@@ -71,7 +74,6 @@ describe('the life of a process', function () {
     await until('the deaths are proven', () => found.slice(1).every((states) => states.includes('dead')))
     assert.deepEqual(found, [['alive'], ...found.slice(1).map(() => ['alive', 'dead'])])
     for (const stop of watches) stop()
-    for (const { line } of started.slice(1)) removeAll(socketsFrom(line))
   })
 
   for (const [how, order] of [
@@ -80,12 +82,10 @@ describe('the life of a process', function () {
     ['it aborts', 'process.abort()'],
   ] as const) {
     it(`ends when ${how}`, async () => {
-      const { child, line } = await processes.start(live)
-      const sockets = socketsFrom(line)
+      const { child, sockets } = await startLiving()
       child.stdin?.write(order)
       await once(child, 'exit')
       assert.equal(await findingOf(sockets), 'dead')
-      removeAll(sockets)
     })
   }
 
@@ -94,18 +94,15 @@ describe('the life of a process', function () {
       ['', 0],
       ['lives.countLifeUsers(1); ', 2],
     ] as const) {
-      const { child, line } = await processes.start(live)
-      const sockets = socketsFrom(line)
+      const { child, sockets } = await startLiving()
       child.stdin?.write(`${change}process.exit()`)
       await once(child, 'exit')
       assert.equal(sockets.filter(({ path }) => existsSync(path)).length, left)
-      removeAll(sockets)
     }
   })
 
   it('goes on while the process is stopped, also when no connection is taken any more', async () => {
-    const { child, line } = await processes.start(live)
-    const sockets = socketsFrom(line)
+    const { child, sockets } = await startLiving()
     child.kill('SIGSTOP')
     assert.equal(await findingOf(sockets), 'alive')
     const connections: Socket[] = []
@@ -132,8 +129,7 @@ describe('the life of a process', function () {
   })
 
   it('has a bounded number of observers, and is seen by more', async () => {
-    const { child, line } = await processes.start(live)
-    const sockets = socketsFrom(line)
+    const { child, sockets } = await startLiving()
     const clock = new SystemClock()
     const found = Array.from({ length: 40 }, () => [] as string[])
     const watches = found.map((states) => watchLife(sockets, clock, (state) => states.push(state)))
@@ -141,7 +137,6 @@ describe('the life of a process', function () {
     child.kill('SIGKILL')
     await until('most have the proof', () => found.filter((states) => states.includes('dead')).length >= 32)
     for (const stop of watches) stop()
-    removeAll(sockets)
   })
 
   it('goes on while a process that inherited its sockets lives', async () => {
@@ -158,7 +153,6 @@ describe('the life of a process', function () {
     assert.equal(await findingOf(sockets), 'alive')
     process.kill(Number(heir), 'SIGKILL')
     await until('nothing holds the sockets', async () => (await findingOf(sockets)) === 'dead')
-    removeAll(sockets)
   })
 
   it('is that of the main thread, which later threads know, and outlives them', async () => {
@@ -179,14 +173,12 @@ describe('the life of a process', function () {
     assert.equal(await findingOf(socketsFrom(life)), 'alive')
     await kill(child)
     assert.equal(await findingOf(socketsFrom(life)), 'dead')
-    removeAll(socketsFrom(life))
   })
 
   it('is not proven over by files that are gone, replaced, copied or of another socket', async () => {
-    const { child, line } = await processes.start(live)
-    const { child: other, line: otherLine } = await processes.start(live)
-    const [a, b] = socketsFrom(line) as [LifeSocket, LifeSocket]
-    const dead = socketsFrom(otherLine)
+    const { child, sockets } = await startLiving()
+    const { child: other, sockets: dead } = await startLiving()
+    const [a, b] = sockets as [LifeSocket, LifeSocket]
     await kill(other)
     // An obstacle replaces both files.
     const replace = (put: (path: string, index: number) => void): void => {
@@ -214,7 +206,6 @@ describe('the life of a process', function () {
     unlinkSync(a.path)
     await kill(child)
     assert.equal(await findingOf([a, b]), 'unseen')
-    removeAll([a, b, ...dead])
   })
 
   it('is neither begun nor judged without free file descriptors', async () => {
@@ -232,7 +223,6 @@ describe('the life of a process', function () {
       { shell: 'ulimit -n 100' },
     )
     assert.equal(told, 'dead unsure ')
-    removeAll(socketsFrom(line))
   })
 
   it('is not begun where the directory is missing or on a disk', () => {
@@ -269,7 +259,6 @@ describe('the life of a process', function () {
       [...ofLiving, ...ofOld].map((file) => existsSync(file)),
       [true, true, false, false],
     )
-    removeAll(socketsFrom(old.line))
   })
 
   it('leaves files of which each sweep looks at a part, until all are gone', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { SystemClock } from '../../lib/runtime/machine/system-clock.ts'
 import { printedBy } from '../children.ts'
+import { warningsDuring } from '../uncaught.ts'
 
 describe('the system clock', () => {
   it('goes on under fake timers', async () => {
@@ -37,14 +38,10 @@ describe('the system clock', () => {
   })
 
   it('sets no negative delay', async () => {
-    const warnings: Error[] = []
-    const note = (warning: Error): void => void warnings.push(warning)
-    process.on('warning', note)
     const clock = new SystemClock()
-    await new Promise<void>((resolve) => clock.setTimer(-5, resolve))
-    await new Promise<void>((resolve) => clock.setTimer(0, resolve))
-    await new Promise((resolve) => setImmediate(resolve))
-    process.off('warning', note)
+    const warnings = await warningsDuring(async () => {
+      for (const delayMs of [-5, 0]) await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve))
+    })
     assert.deepEqual(warnings, [])
   })
 
