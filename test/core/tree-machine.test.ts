@@ -8,28 +8,37 @@ import { alice, check, create, Fixture, setData, stampOf } from './tree/fixture.
 const nodes = 2000
 const changesPerTurn = 500
 
+function machineOf({ state }: Fixture, surroundings: Partial<Surroundings>): TreeMachine {
+  const silent = { changed() {}, applied() {}, replaced() {}, configurationAt: () => undefined, levelAt: () => 4 }
+  return new TreeMachine(state, changesPerTurn, { ...silent, ...surroundings })
+}
+
+/** The batch that follows the last entry. */
+function nextBatch({ state: { lastZxid: previous } }: Fixture, requests: Batch['requests'], clockMs?: number): Batch {
+  const stamp = stampOf(Number(previous) + 1)
+  return {
+    first: stamp.zxid,
+    previous,
+    timeMs: stamp.timeMs,
+    clockMs: clockMs ?? stamp.clockMs,
+    settled: zxidZero,
+    requests,
+  }
+}
+
 /** Deletes a large tree in turns. Returns how many nodes were left after each. */
 function leftAfterTurns(beginSlice: Surroundings['beginSlice']): number[] {
   const fixture = new Fixture()
   fixture.create('/t')
   for (let node = 0; node < nodes; node += 1) fixture.create(`/t/${node}`)
   const { state } = fixture
-  const machine = new TreeMachine(state, changesPerTurn, {
-    changed: () => {},
-    applied: () => {},
-    replaced: () => {},
-    configurationAt: () => undefined,
-    levelAt: () => 4,
-    beginSlice,
-  })
+  const machine = machineOf(fixture, { beginSlice })
   const request = fixture.writeRequest({ type: 'delete', path: '/t', version: -1, recursive: true }, alice)
-  const { zxid, timeMs, clockMs } = stampOf(Number(state.lastZxid) + 1)
-  const { lastZxid: previous } = state
-  const batch: Batch = { first: zxid, previous, timeMs, clockMs, settled: zxidZero, requests: [request] }
+  const batch = nextBatch(fixture, [request])
   const before = state.tree.nodeCount
   const left: number[] = []
-  while (machine.lastZxid !== zxid) {
-    assert.ok(machine.deliver(batch, changesPerTurn) >= changesPerTurn || machine.lastZxid === zxid)
+  while (machine.lastZxid !== batch.first) {
+    assert.ok(machine.deliver(batch, changesPerTurn) >= changesPerTurn || machine.lastZxid === batch.first)
     left.push(state.tree.nodeCount)
   }
   assert.equal(state.tree.nodeCount, before - nodes - 1)
@@ -68,19 +77,14 @@ describe('a node with a time to live', () => {
   /** Applies an operation when the log clock shows a time. Returns what was told of it. */
   function machineFor(fixture: Fixture, level = 4): (clockMs: number, operation: Operation) => string[] {
     const told: string[] = []
-    const machine = new TreeMachine(fixture.state, changesPerTurn, {
+    const machine = machineOf(fixture, {
       changed: (_, changes) => told.push(...changes.map(({ type, path }) => `${type} ${path}`)),
       applied: ({ result }) => told.push('code' in result ? result.code : result.type),
-      replaced: () => {},
-      configurationAt: () => undefined,
       levelAt: () => level,
     })
     return (clockMs, operation) => {
-      const { lastZxid: previous } = fixture.state
-      const { zxid: first, timeMs } = stampOf(Number(previous) + 1)
-      const requests = [fixture.writeRequest(operation, alice)]
       told.length = 0
-      machine.deliver({ first, previous, timeMs, clockMs, settled: zxidZero, requests }, changesPerTurn)
+      machine.deliver(nextBatch(fixture, [fixture.writeRequest(operation, alice)], clockMs), changesPerTurn)
       return [...told]
     }
   }
@@ -113,28 +117,20 @@ describe('a node with a time to live', () => {
     for (let node = 0; node < nodes; node += 1) fixture.do(create(`/${(node * 7) % nodes}`, mortal))
     const { state } = fixture
     const applied: string[] = []
-    const machine = new TreeMachine(state, changesPerTurn, {
-      changed: () => {},
-      applied: ({ result }) => applied.push(result.type),
-      replaced: () => {},
-      configurationAt: () => undefined,
-      levelAt: () => 4,
-    })
-    const { lastZxid: previous } = state
-    const { zxid: first, timeMs } = stampOf(Number(previous) + 1)
+    const machine = machineOf(fixture, { applied: ({ result }) => applied.push(result.type) })
     const write = fixture.writeRequest(create('/x'), alice)
     const requests = [write, { ...write, cxid: write.cxid + 1, operation: create('/y') }]
-    const batch: Batch = { first, previous, timeMs, clockMs: 1e6, settled: zxidZero, requests }
+    const batch = nextBatch(fixture, requests, 1e6)
     const before = state.tree.nodeCount
     let turns = 0
-    for (let left = before; machine.lastZxid === previous; left = state.tree.nodeCount) {
+    for (let left = before; machine.lastZxid === batch.previous; left = state.tree.nodeCount) {
       machine.deliver(batch, changesPerTurn)
       turns += 1
       assert.ok(left - state.tree.nodeCount <= changesPerTurn)
     }
     assert.ok(turns >= nodes / changesPerTurn, `${turns}`)
     assert.deepEqual([applied, state.tree.nodeCount], [['create', 'create'], before - nodes + 2])
-    assert.equal(machine.lastZxid, first + 1n)
+    assert.equal(machine.lastZxid, batch.first + 1n)
   })
 
   it('stays until an entry names it, before level 4', () => {

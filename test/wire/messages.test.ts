@@ -121,26 +121,9 @@ describe('messages', () => {
     })
   }
 
-  // FUZZ=10000000 npx mocha test/wire/messages.test.ts --timeout 0 for a long run.
-  const inputs = Number(process.env['FUZZ'] ?? 20_000)
-
   it('never break the reader, whatever is done to their bytes', () => {
-    const random = new Random(Number(process.env['SEED'] ?? 1), 'fuzz')
     const frame = new Uint8Array(frameOf(...messages))
-    const memory = new MemoryWatch()
-    for (let round = 0; round < inputs; round++) {
-      memory.look(round, inputs)
-      const bytes = frame.slice(random.between(0, 40), random.between(41, frame.length))
-      for (let flips = random.between(0, 4); flips > 0; flips--) {
-        bytes[random.between(0, bytes.length - 1)] = random.between(0, 255)
-      }
-      try {
-        decodeMessages(bytes)
-      } catch (error) {
-        assert.ok(error instanceof CoordError, `round ${round}: ${String(error)}`)
-      }
-    }
-    memory.check(inputs)
+    fuzz('fuzz', decodeMessages, (random) => frame.slice(random.between(0, 40), random.between(41, frame.length)))
   })
 })
 
@@ -164,25 +147,37 @@ describe('frames of a handshake', () => {
   ]
 
   it('never break the reader, whatever is done to their bytes', () => {
-    const random = new Random(Number(process.env['SEED'] ?? 1), 'handshakes')
-    const inputs = Number(process.env['FUZZ'] ?? 20_000)
-    const memory = new MemoryWatch()
-    for (let round = 0; round < inputs; round++) {
-      memory.look(round, inputs)
+    fuzz('handshakes', decodeHandshake, (random, round) => {
       const whole = frames[round % frames.length] as Uint8Array
-      const bytes = whole.slice(0, random.chance(0.7) ? whole.length : random.between(1, whole.length))
-      for (let flips = random.between(0, 4); flips > 0; flips--) {
-        bytes[random.between(0, bytes.length - 1)] = random.between(0, 255)
-      }
-      try {
-        decodeHandshake(bytes)
-      } catch (error) {
-        assert.ok(error instanceof CoordError, `round ${round}: ${String(error)}`)
-      }
-    }
-    memory.check(inputs)
+      return whole.slice(0, random.chance(0.7) ? whole.length : random.between(1, whole.length))
+    })
   })
 })
+
+/** Reads pieces with a few wrong bytes: each gives a value or a CoordError, and leaves nothing in memory. */
+function fuzz(
+  name: string,
+  read: (bytes: Uint8Array) => unknown,
+  piece: (random: Random, round: number) => Uint8Array,
+): void {
+  // FUZZ=10000000 npx mocha test/wire/messages.test.ts --timeout 0 for a long run.
+  const inputs = Number(process.env['FUZZ'] ?? 20_000)
+  const random = new Random(Number(process.env['SEED'] ?? 1), name)
+  const memory = new MemoryWatch()
+  for (let round = 0; round < inputs; round++) {
+    memory.look(round, inputs)
+    const bytes = piece(random, round)
+    for (let flips = random.between(0, 4); flips > 0; flips--) {
+      bytes[random.between(0, bytes.length - 1)] = random.between(0, 255)
+    }
+    try {
+      read(bytes)
+    } catch (error) {
+      assert.ok(error instanceof CoordError, `round ${round}: ${String(error)}`)
+    }
+  }
+  memory.check(inputs)
+}
 
 /**
  * Whether live memory grows with the input. Something else may be kept or compiled at any time, so it counts only what

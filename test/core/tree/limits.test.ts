@@ -1,32 +1,14 @@
 /** Rate limits in the replicated state. */
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
-import { ReplicatedState } from '../../../lib/core/tree/apply.ts'
 import type { DecisionRequest } from '../../../lib/core/tree/decisions.ts'
-import type { Operation, RequestResult } from '../../../lib/core/tree/operation.ts'
 import { formatLimits, limitsPathOf } from '../../../lib/core/tree/quota.ts'
 import { Restoration } from '../../../lib/core/tree/restoration.ts'
-import { sessionIdFrom } from '../../../lib/core/tree/session-id.ts'
-import { zxidOf } from '../../../lib/core/zab/zxid.ts'
 import { decodeRecords, encodeRecords } from '../../../lib/wire/stored.ts'
 import { bytes, create, Fixture } from './fixture.ts'
 import { walkLimits } from './limits-walk.ts'
 
 const seeds = Number(process.env['SEEDS'] ?? 60)
-const session = sessionIdFrom(1n)
-
-/** Applies writes of one session. */
-function writer(): (operation: Operation) => RequestResult {
-  const state = new ReplicatedState()
-  let counter = 1
-  const stampOf = (number: number) => ({ zxid: zxidOf(1, number), timeMs: 0, clockMs: number })
-  state.apply(stampOf(1), { type: 'createSession', session, passwordHash: new Uint8Array(32), timeoutMs: 1000 })
-  return (operation) => {
-    counter += 1
-    const numbers = { generation: 1, cxid: counter - 1, answeredThrough: 0 }
-    return state.apply(stampOf(counter), { type: 'write', session, ...numbers, operation }).result
-  }
-}
 
 const request: DecisionRequest<'limit'> = {
   ...{ of: 'limit', limit: 1, perMs: 1000, lateMs: 0, uses: 1, isFixed: false, back: [] },
@@ -75,11 +57,11 @@ describe('the uses of rate limits', () => {
   })
 
   it('are for those who may create nodes at the path', () => {
-    const write = writer()
+    const fixture = new Fixture()
     const acl = [{ scheme: 'world', id: 'anyone', permissions: 'r' }]
-    write({ type: 'create', path: '/closed', data: undefined, mode: 'persistent', acl })
+    fixture.do({ type: 'create', path: '/closed', data: undefined, mode: 'persistent', acl })
     const codes = ['/closed', '/closed/deep/er', '/zookeeper/quota/x', 'x'].map((path) => {
-      const result = write({ type: 'decide', path, request })
+      const result = fixture.do({ type: 'decide', path, request })
       return result.type === 'error' ? result.code : result.type
     })
     assert.deepEqual(codes, ['COORD_NO_AUTH', 'COORD_NO_AUTH', 'COORD_BAD_ARGUMENTS', 'COORD_BAD_ARGUMENTS'])
@@ -123,9 +105,9 @@ describe('the uses of rate limits', () => {
   })
 
   it('are refused with periods whose end cannot be stored, or that have no length', () => {
-    const write = writer()
+    const fixture = new Fixture()
     for (const perMs of [0, Number.MAX_SAFE_INTEGER]) {
-      const result = write({ type: 'decide', path: '/limits/x', request: { ...request, perMs } })
+      const result = fixture.do({ type: 'decide', path: '/limits/x', request: { ...request, perMs } })
       assert.equal(result.type === 'error' && result.code, 'COORD_BAD_ARGUMENTS')
     }
   })

@@ -81,68 +81,62 @@ describe('a packed node', () => {
 })
 
 describe('a leaf in the tree', () => {
-  function nodeOf(fixture: Fixture, path: string) {
-    const node = fixture.state.tree.find(path)
-    assert.ok(node)
-    return node
-  }
+  let fixture: Fixture
+  beforeEach(() => {
+    fixture = new Fixture()
+    fixture.create('/n')
+  })
+
+  const nodeOf = (path: string) => fixture.state.tree.existing(path)
   /** Changes enough nodes to push all earlier ones out of the recently changed. */
-  function changeOthers(fixture: Fixture, prefix: string): void {
+  function changeOthers(prefix: string): void {
     for (let index = 0; index <= 2 * recentNodesMax; index += 1) fixture.create(`/${prefix}${index}`)
   }
 
   it('becomes bytes, an object when it changes, and bytes again', () => {
-    const fixture = new Fixture()
-    fixture.create('/n')
-    const stat = nodeOf(fixture, '/n').stat()
-    assert.equal(nodeOf(fixture, '/n').address, undefined)
-    changeOthers(fixture, 'a')
-    assert.notEqual(nodeOf(fixture, '/n').address, undefined)
-    assert.deepEqual(nodeOf(fixture, '/n').stat(), stat)
+    const stat = nodeOf('/n').stat()
+    assert.equal(nodeOf('/n').address, undefined)
+    changeOthers('a')
+    assert.notEqual(nodeOf('/n').address, undefined)
+    assert.deepEqual(nodeOf('/n').stat(), stat)
     fixture.setData('/n', 'other')
-    const node = nodeOf(fixture, '/n')
+    const node = nodeOf('/n')
     assert.equal(node.address, undefined)
     assert.equal(node.version, 1)
-    changeOthers(fixture, 'b')
-    assert.notEqual(nodeOf(fixture, '/n').address, undefined)
-    assert.deepEqual(nodeOf(fixture, '/n').data, bytes('other'))
+    changeOthers('b')
+    assert.notEqual(nodeOf('/n').address, undefined)
+    assert.deepEqual(nodeOf('/n').data, bytes('other'))
   })
 
   it('is an object while it has a child', () => {
-    const fixture = new Fixture()
-    fixture.create('/n')
-    changeOthers(fixture, 'a')
+    changeOthers('a')
     fixture.create('/n/child')
-    changeOthers(fixture, 'b')
-    assert.equal(nodeOf(fixture, '/n').address, undefined)
-    assert.equal(nodeOf(fixture, '/n').creates, 1)
+    changeOthers('b')
+    assert.equal(nodeOf('/n').address, undefined)
+    assert.equal(nodeOf('/n').creates, 1)
     fixture.do({ type: 'delete', path: '/n/child', version: -1 })
-    changeOthers(fixture, 'c')
-    assert.notEqual(nodeOf(fixture, '/n').address, undefined)
-    assert.equal(nodeOf(fixture, '/n').creates, 1)
+    changeOthers('c')
+    assert.notEqual(nodeOf('/n').address, undefined)
+    assert.equal(nodeOf('/n').creates, 1)
   })
 
   it('is an object while its value is long', () => {
-    const fixture = new Fixture()
-    fixture.create('/n')
     fixture.setData('/n', 'x'.repeat(packedDataMax + 1))
-    changeOthers(fixture, 'a')
-    assert.equal(nodeOf(fixture, '/n').address, undefined)
+    changeOthers('a')
+    assert.equal(nodeOf('/n').address, undefined)
     fixture.setData('/n', 'short')
-    changeOthers(fixture, 'b')
-    assert.notEqual(nodeOf(fixture, '/n').address, undefined)
-    assert.deepEqual(nodeOf(fixture, '/n').data, bytes('short'))
+    changeOthers('b')
+    assert.notEqual(nodeOf('/n').address, undefined)
+    assert.deepEqual(nodeOf('/n').data, bytes('short'))
   })
 
   it('gets back in a failed multi what it had, although many others change in it', () => {
-    const fixture = new Fixture()
-    fixture.create('/n')
-    changeOthers(fixture, 'a')
-    const stat = nodeOf(fixture, '/n').stat()
+    changeOthers('a')
+    const stat = nodeOf('/n').stat()
     const creates = Array.from({ length: 3 * recentNodesMax }, (_, index) => create(`/m${index}`))
-    const root = nodeOf(fixture, '/').stat()
+    const root = nodeOf('/').stat()
     fixture.fails({ type: 'multi', operations: [setData('/n', 'lost'), ...creates, check('/nowhere')] })
-    assert.deepEqual(nodeOf(fixture, '/n').stat(), stat)
-    assert.deepEqual(nodeOf(fixture, '/').stat(), root)
+    assert.deepEqual(nodeOf('/n').stat(), stat)
+    assert.deepEqual(nodeOf('/').stat(), root)
   })
 })

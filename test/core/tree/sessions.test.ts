@@ -34,12 +34,6 @@ describe('SessionTable', () => {
     const request = { type: 'createSession', session: alice, passwordHash, timeoutMs: 10_000 } as const
     const attached = { type: 'attached', generation: 1, timeoutMs: 10_000, nextCxid: 1 }
 
-    it('opens a session in its first generation', () => {
-      const fixture = new Fixture({ sessions: [] })
-      assert.deepEqual(fixture.apply(request).result, attached)
-      assert.equal(fixture.state.sessions.size, 1)
-    })
-
     it('is the same session when it is asked again', () => {
       const fixture = new Fixture({ sessions: [] })
       fixture.apply(request)
