@@ -109,7 +109,7 @@ describe("an operator's work list", () => {
       Array(2).fill(['failed', 'Error: no disk']),
     )
     assert.equal(other?.nextAt, Date.parse(other?.firings[1]?.scheduledAt ?? '') + 60_000)
-    assert.ok(!schedule.isLeader || other?.others === 0)
+    assert.deepEqual([schedule.isLeader, nightly?.others, other?.others], [true, 0, 0])
   })
 
   it('has the tasks of workers with their errors, the instances of services, and revisions', async () => {
