@@ -26,19 +26,13 @@ export const namesake = (name: string, alias: string): MemberSpec => ({
   founders: [],
 })
 
-export function startAndServe(world: CoreWorld): SimMember {
-  world.startAll()
-  assert.ok(
-    world.runFor(5000, () => world.isServing()),
-    'serves',
-  )
-  return world.leader as SimMember
-}
+type Serving = [world: CoreWorld, leader: SimMember, SimMember, SimMember, SimMember, SimMember]
 
-/** Starts all, as `startAndServe` does. A world of fewer than five has fewer others. */
-export function leaderAndOthers(world: CoreWorld): [SimMember, SimMember, SimMember, SimMember, SimMember] {
-  const leader = startAndServe(world)
-  return [leader, ...others(world, leader)] as ReturnType<typeof leaderAndOthers>
+/** A world in which all have started and serve, its leader, and the others. A world of fewer than five has fewer others. */
+export function serving(...given: Parameters<typeof worldOf>): Serving {
+  const world = worldOf(...given)
+  const leader = startFounders(world, world.members.length)
+  return [world, leader, ...others(world, leader)] as Serving
 }
 
 /** Starts the first `count`. */
@@ -50,6 +44,25 @@ export function startFounders(world: CoreWorld, count: number): SimMember {
     'serves',
   )
   return world.leader as SimMember
+}
+
+/** It crashes, and starts again at once. */
+export function restart(member: SimMember): void {
+  member.crash()
+  member.start()
+}
+
+/** The same with an empty disk. */
+export function restartEmpty(member: SimMember): void {
+  member.crash()
+  member.wipe()
+  member.start()
+}
+
+/** All crash at the same moment, and start again. */
+export function restartAll(world: CoreWorld): void {
+  for (const member of world.members) member.crash()
+  world.startAll()
 }
 
 export function others(world: CoreWorld, member: SimMember): SimMember[] {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { CoreWorld } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, epochIn, isolate, leaderAndOthers, others, startAndServe, worldOf, writeAt } from '../stage.ts'
+import { durable, epochIn, isolate, others, restart, serving, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -26,8 +26,7 @@ export const brokenLinks: readonly Scenario[] = [
     title: 'of three voters, the one that reaches both others leads',
     mutants: ['K1'],
     play: forSeeds(3, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, cutOff, between] = leaderAndOthers(world)
+      const [world, leader, cutOff, between] = serving(durable(3), { seed })
       writeAt(world, cutOff)
       isolate(world, cutOff, [leader])
       world.runFor(3000)
@@ -49,8 +48,7 @@ export const brokenLinks: readonly Scenario[] = [
   {
     title: 'an observer that does not reach the leader gets one that it reaches, although a voter is down',
     play() {
-      const world = worldOf(durable(5, 1))
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(5, 1))
       const [down, ...rest] = others(world, leader).filter(({ name }) => name !== 'f') as [SimMember, ...SimMember[]]
       const observer = world.member('f')
       down.crash()
@@ -78,8 +76,7 @@ export const brokenLinks: readonly Scenario[] = [
       ]
       for (const [index, shape] of shapes.entries()) {
         for (let seed = 1; seed <= 2; seed += 1) {
-          const world = worldOf(durable(5), { seed })
-          const leader = startAndServe(world)
+          const [world, leader] = serving(durable(5), { seed })
           keepOnly(world, shape)
           world.runFor(20_000)
           assert.ok(world.leader !== undefined, `shape ${index}: a quorum has a leader`)
@@ -100,8 +97,7 @@ export const brokenLinks: readonly Scenario[] = [
     title: 'the leader stays while members restart, synchronize for long, or are removed',
     mutants: ['K3', 'K4', 'K5'],
     play() {
-      const world = worldOf(durable(3, 2))
-      const [leader, voter, , newcomer, removed] = leaderAndOthers(world)
+      const [world, leader, voter, , newcomer, removed] = serving(durable(3, 2))
       const epoch = epochIn(world)
       for (let round = 0; round < 10; round += 1) {
         for (const member of [voter, newcomer]) {
@@ -114,8 +110,7 @@ export const brokenLinks: readonly Scenario[] = [
           assert.ok(world.runFor(5000, () => world.isServing()))
         }
       }
-      newcomer.crash()
-      newcomer.start()
+      restart(newcomer)
       newcomer.diskStalledUntil = world.now + 20_000
       world.runFor(20_000)
       assert.ok(world.runFor(5000, () => world.isServing()))

@@ -10,11 +10,11 @@ import {
   durable,
   foundersOf,
   isolate,
-  leaderAndOthers,
   namesake,
   others,
   relist,
-  startAndServe,
+  restart,
+  serving,
   startFounders,
   submitAt,
   volatile,
@@ -32,8 +32,7 @@ export const configuration: readonly Scenario[] = [
     title: 'the promise of a process that is no voter counts for nothing',
     mutants: ['M51'],
     play() {
-      const world = worldOf([...durable(3), namesake('x', 'x'), namesake('y', 'y')])
-      const old = startAndServe(world)
+      const [world, old] = serving([...durable(3), namesake('x', 'x'), namesake('y', 'y')])
       const [a, b] = world.members.slice(0, 3).filter((member) => member !== old) as [SimMember, SimMember]
       writeAt(world, a, 2)
       old.crash()
@@ -86,15 +85,8 @@ export const configuration: readonly Scenario[] = [
     play() {
       for (let ms = 0; ms < 60; ms += 4) {
         const tail = ms % 8 === 0 ? { entries: 0, bytes: 0 } : { entries: 1000, bytes: 1 << 20 }
-        const world = worldOf(
-          volatile(3).map((spec) => ({ ...spec, isDurable: spec.name !== 'c' })),
-          {
-            seed: ms + 1,
-            tail,
-            diskMs: 3,
-          },
-        )
-        startAndServe(world)
+        const specs = specsOf(3, 0, (index) => index < 2)
+        const [world] = serving(specs, { seed: ms + 1, tail, diskMs: 3 })
         const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
         writeAt(world, a, 2)
         c.crash()
@@ -154,8 +146,7 @@ export const configuration: readonly Scenario[] = [
     title: 'two voters that are both to lose their seats do not pass leadership to each other for ever',
     mutants: ['X74', 'X75'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, other, third] = leaderAndOthers(world)
+      const [world, leader, other, third] = serving(durable(3), { seed })
       // Neither then has another member to hand over to.
       if (seed % 2 === 0) third.crash()
       const codes: (string | undefined)[] = []
@@ -182,8 +173,7 @@ export const configuration: readonly Scenario[] = [
     play() {
       let met = 0
       for (let seed = 1; seed <= 10; seed += 1) {
-        const world = worldOf(durable(3, 1), { seed, seats: 3 })
-        const leader = startAndServe(world)
+        const [world, leader] = serving(durable(3, 1), { seed, seats: 3 })
         const newcomer = world.member('d')
         const [keeper, loser] = others(world, leader).filter((member) => member !== newcomer) as [SimMember, SimMember]
         writeAt(world, leader)
@@ -222,7 +212,7 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble takes back a change whose new voters are gone before it is committed',
     play() {
-      const world = worldOf(specsOf(1, 2, () => false).map((spec) => ({ ...spec, isDurable: spec.name === 'a' })))
+      const world = worldOf(specsOf(1, 2, (index) => index === 0))
       world.startAll()
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       const isGrowing = (): boolean => votersOf(a).length === 3 && a.peer?.zab.configurations.active.length === 2
@@ -265,8 +255,7 @@ export const configuration: readonly Scenario[] = [
       const list = [b, c, d].map(({ spec }) => spec.address)
       for (const member of [b, c, d]) {
         relist(member, list)
-        member.crash()
-        member.start()
+        restart(member)
         assert.notDeepEqual(foundersOf(c), list)
         assert.ok(world.runFor(10_000, () => world.isServing()))
       }
@@ -280,20 +269,17 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'an ensemble grows a list of one founder to three, and shrinks it again',
     play() {
-      const world = worldOf(durable(1, 2))
-      startAndServe(world)
+      const [world] = serving(durable(1, 2))
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       for (const founders of [[a, b, c], [a]]) {
         const list = founders.map(({ spec }) => spec.address)
         for (const member of world.members) {
           if (founders.includes(member)) relist(member, list)
-          member.crash()
-          member.start()
+          restart(member)
           assert.ok(world.runFor(10_000, () => world.isServing()))
         }
         if (founders.length === 1) {
-          a.crash()
-          a.start()
+          restart(a)
         }
         assert.ok(
           world.runFor(10_000, () => world.isServing() && foundersOf(a).join() === list.join()),
@@ -329,8 +315,7 @@ export const configuration: readonly Scenario[] = [
     title: 'an ensemble keeps to what a voter knows that is down while the others are deployed',
     play() {
       for (const down of [0, 1, 2]) {
-        const world = worldOf(durable(3).map((spec) => ({ ...spec, features: 1 })))
-        startAndServe(world)
+        const [world] = serving(durable(3).map((spec) => ({ ...spec, features: 1 })))
         const away = world.members[down] as SimMember
         const rest = others(world, away)
         away.crash()
@@ -355,8 +340,7 @@ export const configuration: readonly Scenario[] = [
         ...spec,
         levelOfSharers: spec.name === 'c' ? 3 : undefined,
       }))
-      const world = worldOf(specs)
-      startAndServe(world)
+      const [world] = serving(specs)
       const c = world.member('c')
       const level = (): number | undefined => c.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
@@ -392,8 +376,7 @@ export const configuration: readonly Scenario[] = [
     mutants: ['X91'],
     play() {
       const specs = durable(3, 1).map((spec) => ({ ...spec, features: 1 }))
-      const world = worldOf(specs, { seats: 3 })
-      startAndServe(world)
+      const [world] = serving(specs, { seats: 3 })
       const observer = world.member('d')
       for (const member of others(world, observer)) {
         member.crash()
@@ -411,8 +394,7 @@ export const configuration: readonly Scenario[] = [
     title: 'the only voter can go, although it leads: one of those who stay gets a vote before',
     mutants: ['Y7'],
     play: forSeeds(10, (seed) => {
-      const world = worldOf(volatile(3), { seed })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(volatile(3), { seed })
       writeAt(world, leader, 3)
       let answers = 0
       const answered = ({ code }: MembershipOutcome): void => {

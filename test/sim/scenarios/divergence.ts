@@ -7,9 +7,10 @@ import { specsOf } from '../specs.ts'
 import {
   durable,
   isolate,
-  leaderAndOthers,
   others,
-  startAndServe,
+  restart,
+  restartEmpty,
+  serving,
   startFounders,
   submitAt,
   volatile,
@@ -31,8 +32,7 @@ function doubtful(
   seed: number,
   afterwards: (wrong: SimMember) => void = () => {},
 ): { readonly world: CoreWorld; readonly leader: SimMember; readonly wrong: SimMember; readonly gone: SimMember } {
-  const world = worldOf(durable(3), { seed })
-  const [leader, wrong, gone] = leaderAndOthers(world)
+  const [world, leader, wrong, gone] = serving(durable(3), { seed })
   writeAt(world, wrong, 2)
   gone.crash()
   world.runFor(100)
@@ -50,12 +50,11 @@ const hiddenFault = '/s-0000000019'
  */
 function doubtfulBeyondLog(seed: number): ReturnType<typeof doubtful> {
   // These invariants know of no fault but that of `diverge`.
-  const world = worldOf(
+  const [world, leader, wrong, gone] = serving(
     durable(3),
     { seed, tail: { entries: 3, bytes: 1 << 20 } },
     { without: ['ReferenceModel', 'Clients', 'ServesSoundState'] },
   )
-  const [leader, wrong, gone] = leaderAndOthers(world)
   gone.crash()
   writeAt(world, wrong, 20)
   const node = wrong.peer?.state.tree.find(hiddenFault)
@@ -71,8 +70,7 @@ function doubtfulBeyondLog(seed: number): ReturnType<typeof doubtful> {
 
 /** The third voter is gone, and needs a snapshot. The state of the leader is about to become wrong. */
 function beforeFault(seed: number) {
-  const world = worldOf(durable(3), { seed, tail: { entries: 3, bytes: 1 << 20 } })
-  const [wrong, right, gone] = leaderAndOthers(world)
+  const [world, wrong, right, gone] = serving(durable(3), { seed, tail: { entries: 3, bytes: 1 << 20 } })
   gone.crash()
   writeAt(world, wrong, 20)
   return { world, wrong, right, gone }
@@ -82,8 +80,7 @@ export const divergence: readonly Scenario[] = [
   {
     title: 'states that differ are compared of those alone that report a digest',
     play() {
-      const world = worldOf(durable(3))
-      const [leader, wrong] = leaderAndOthers(world)
+      const [world, leader, wrong] = serving(durable(3))
       Object.defineProperty(wrong.peer?.state, 'history', { value: undefined })
       wrong.diverge()
       writeAt(world, leader, 3)
@@ -100,8 +97,7 @@ export const divergence: readonly Scenario[] = [
     play() {
       let reached = 0
       for (let seed = 1; seed <= 12; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 0.1 })
-        const [leader, wrong, sound] = leaderAndOthers(world)
+        const [world, leader, wrong, sound] = serving(durable(3), { seed, diskMs: 0.1 })
         writeAt(world, sound, 3)
         world.network.hold(leader, wrong, 'snapshot')
         wrong.diverge()
@@ -126,8 +122,7 @@ export const divergence: readonly Scenario[] = [
     title: 'a leader whose state differs from that of a majority hands over, and nobody is in doubt',
     mutants: ['Z3', 'Z4'],
     play: forSeeds(3, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const wrong = startAndServe(world)
+      const [world, wrong] = serving(durable(3), { seed })
       wrong.diverge()
       writeAt(world, others(world, wrong)[0] as SimMember, 2)
       assert.ok(world.runFor(5000, () => world.leader !== undefined && world.leader !== wrong))
@@ -141,8 +136,7 @@ export const divergence: readonly Scenario[] = [
       'a diverged member keeps its vote: without disks, the leader may fail before the repair, and nothing is lost',
     mutants: ['Z20'],
     play: forSeeds(2, (seed) => {
-      const world = worldOf(volatile(3), { seed })
-      const [leader, wrong, sound] = leaderAndOthers(world)
+      const [world, leader, wrong, sound] = serving(volatile(3), { seed })
       world.network.hold(leader, wrong, 'snapshot')
       wrong.diverge()
       writeAt(world, leader, 2)
@@ -189,9 +183,7 @@ export const divergence: readonly Scenario[] = [
     play: forSeeds(4, (seed) => {
       const { world, leader, wrong, gone } = doubtful(seed)
       const acknowledged = leader.lastDelivered
-      leader.crash()
-      leader.wipe()
-      leader.start()
+      restartEmpty(leader)
       gone.start()
       assert.ok(world.runFor(20_000, () => world.isServing(world.members)))
       assert.ok(wrong.lastDelivered >= acknowledged)
@@ -204,9 +196,7 @@ export const divergence: readonly Scenario[] = [
     mutants: ['Z21'],
     play: forSeeds(4, (seed) => {
       const { world, leader, wrong, gone } = doubtful(seed, (one) => one.checkpoint())
-      leader.crash()
-      leader.wipe()
-      leader.start()
+      restartEmpty(leader)
       gone.start()
       assert.ok(world.runFor(5000, () => gone.status?.standing === 'doubtful'))
       for (let ms = 0; ms < 10_000; ms += 10) {
@@ -246,13 +236,10 @@ export const divergence: readonly Scenario[] = [
       'no copy of a wrong state outvotes the right one: a new leader sends its state when the voters have told theirs',
     mutants: ['Z22'],
     play: forSeeds(12, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, wrong] = leaderAndOthers(world)
+      const [world, leader, wrong] = serving(durable(3), { seed })
       writeAt(world, wrong, 2)
       letDiverge(world, wrong, leader)
-      leader.crash()
-      leader.wipe()
-      leader.start()
+      restartEmpty(leader)
       settle(world, 60_000)
     }),
   },
@@ -274,8 +261,7 @@ export const divergence: readonly Scenario[] = [
     title: 'a diverged member whose leader is in doubt, too, applies its log again, and the two go on',
     mutants: ['Z29'],
     play: forSeeds(4, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, wrong, right] = leaderAndOthers(world)
+      const [world, leader, wrong, right] = serving(durable(3), { seed })
       writeAt(world, right, 2)
       world.network.hold(leader, wrong, 'snapshot')
       wrong.diverge()
@@ -298,8 +284,7 @@ export const divergence: readonly Scenario[] = [
       const written = leader.peer?.state.tree.find(hiddenFault)?.version
       for (let times = 0; times < 2; times += 1) {
         world.runFor(100)
-        wrong.crash()
-        wrong.start()
+        restart(wrong)
       }
       leader.crash()
       gone.start()
@@ -349,8 +334,7 @@ export const divergence: readonly Scenario[] = [
       const specs = specsOf(3, 1, (index) => index < 3).map((spec) =>
         spec.founders.length > 0 ? spec : { ...spec, wish: 'observer' as const },
       )
-      const world = worldOf(specs, { seed: 1, chunkBytesMax: 100 })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(specs, { seed: 1, chunkBytesMax: 100 })
       const observer = world.members.at(-1) as SimMember
       const [wrong, gone] = others(world, leader).filter((one) => one !== observer) as [SimMember, SimMember]
       writeAt(world, leader, 200)
@@ -373,8 +357,7 @@ export const divergence: readonly Scenario[] = [
     title: 'who is known to have diverged does not count against the leader when another one differs from it',
     mutants: ['Z11'],
     play: forSeeds(5, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, first, second] = leaderAndOthers(world)
+      const [world, leader, first, second] = serving(durable(3), { seed })
       writeAt(world, second, 2)
       world.network.hold(leader, first, 'snapshot')
       first.diverge()
@@ -392,8 +375,7 @@ export const divergence: readonly Scenario[] = [
     title: 'what was found of a state does not count against the one that replaced it: it is repaired once',
     mutants: ['Z8'],
     play: forSeeds(5, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, wrong] = leaderAndOthers(world)
+      const [world, leader, wrong] = serving(durable(3), { seed })
       writeAt(world, leader, 2)
       letDiverge(world, wrong, leader)
       assert.ok(world.runFor(5000, () => world.marks.get('divergence.repaired') === 1))

@@ -2,18 +2,7 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { MemberSpec, SimMember } from '../sim-member.ts'
-import {
-  durable,
-  isolate,
-  leaderAndOthers,
-  others,
-  startAndServe,
-  submitAt,
-  volatile,
-  votersOf,
-  worldOf,
-  writeAt,
-} from '../stage.ts'
+import { durable, isolate, others, restartAll, serving, submitAt, volatile, votersOf, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -24,12 +13,10 @@ export const durability: readonly Scenario[] = [
     title: 'what was acknowledged survives a power cut of all at once',
     mutants: ['M29a', 'M29b'],
     play: forSeeds(12, (seed) => {
-      const world = worldOf(durable(3), { seed, diskMs: 6 })
-      startAndServe(world)
+      const [world] = serving(durable(3), { seed, diskMs: 6 })
       for (const member of world.members) submitAt(world, member, 5)
       world.runFor(seed * 2)
-      for (const member of world.members) member.crash()
-      world.startAll()
+      restartAll(world)
       settle(world)
     }),
   },
@@ -39,8 +26,7 @@ export const durability: readonly Scenario[] = [
     title: 'a crash of one voter and a partition of another lose nothing and split nothing',
     mutants: ['M9', 'M38'],
     play: forSeeds(4, (seed) => {
-      const world = worldOf(durable(4), { seed, diskMs: 4 })
-      const [leader, crashed, cut, last] = leaderAndOthers(world)
+      const [world, leader, crashed, cut, last] = serving(durable(4), { seed, diskMs: 4 })
       writeAt(world, last, 2)
       crashed.crash()
       isolate(world, cut)
@@ -61,15 +47,13 @@ export const durability: readonly Scenario[] = [
     title: 'a member whose sync fails acknowledges nothing of it, and stops',
     mutants: ['M29a', 'M29b'],
     play: forSeeds(8, (seed) => {
-      const world = worldOf(durable(3), { seed, diskMs: 5 })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(3), { seed, diskMs: 5 })
       const victim = seed % 2 === 0 ? leader : (others(world, leader)[0] as SimMember)
       writeAt(world, leader, 2)
       victim.failNextCommit()
       submitAt(world, leader, 4)
       world.runFor(3000, () => !victim.isUp)
-      for (const member of world.members) member.crash()
-      world.startAll()
+      restartAll(world)
       settle(world)
     }),
   },
@@ -80,8 +64,7 @@ export const durability: readonly Scenario[] = [
     mutants: ['M29a', 'M18b'],
     play() {
       for (let seed = 1; seed <= 8; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 3 })
-        const [leader, victim, other] = leaderAndOthers(world)
+        const [world, leader, victim, other] = serving(durable(3), { seed, diskMs: 3 })
         victim.failNextCommit()
         submitAt(world, other, 5)
         world.runFor(2000, () => !victim.isUp)
@@ -99,8 +82,7 @@ export const durability: readonly Scenario[] = [
         settle(world)
       }
       // The same with a tail that must be cut.
-      const world = worldOf(durable(3))
-      const old = startAndServe(world)
+      const [world, old] = serving(durable(3))
       writeAt(world, old, 1)
       isolate(world, old)
       submitAt(world, old, 2)
@@ -121,8 +103,7 @@ export const durability: readonly Scenario[] = [
     play() {
       const specs: MemberSpec[] = volatile(3).map((spec) => ({ ...spec, isDurable: spec.name === 'a' }))
       for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(specs, { seed })
-        startAndServe(world)
+        const [world] = serving(specs, { seed })
         const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
         isolate(world, c)
         world.runFor(5000)
@@ -143,8 +124,7 @@ export const durability: readonly Scenario[] = [
     shows: 'VO3',
     title: 'members that forget may be restarted one after the other, under load',
     play() {
-      const world = worldOf(volatile(3), { latencyMs: 5, isChoppy: true })
-      startAndServe(world)
+      const [world] = serving(volatile(3), { latencyMs: 5, isChoppy: true })
       for (const member of world.members) {
         const [other] = others(world, member) as [SimMember]
         submitAt(world, other, 4)
@@ -167,8 +147,7 @@ export const durability: readonly Scenario[] = [
     shows: 'VO7',
     title: 'a voter that was only stopped for minutes is the same one',
     play() {
-      const world = worldOf(volatile(3))
-      const [leader, stopped, other] = leaderAndOthers(world)
+      const [world, leader, stopped, other] = serving(volatile(3))
       const { id } = stopped
       stopped.pause()
       world.runFor(600_000)

@@ -7,17 +7,7 @@ import type { CoreWorld } from '../core-world.ts'
 import { Prng } from '../prng.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import {
-  durable,
-  epochIn,
-  isolate,
-  leaderAndOthers,
-  others,
-  startAndServe,
-  submitAt,
-  worldOf,
-  writeAt,
-} from '../stage.ts'
+import { durable, epochIn, isolate, others, restart, restartAll, serving, submitAt, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -27,8 +17,7 @@ export const election: readonly Scenario[] = [
     title: 'of two voters the one with the longer log leads, and the tail is kept',
     mutants: ['X61'],
     play: forSeeds(8, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [leader, long, short] = leaderAndOthers(world)
+      const [world, leader, long, short] = serving(durable(3), { seed })
       writeAt(world, long, 2)
       isolate(world, short)
       world.runFor(3000)
@@ -45,8 +34,7 @@ export const election: readonly Scenario[] = [
     title: 'a longer log of an earlier epoch does not lead: the others had given its tail up',
     mutants: ['M3'],
     play: forSeeds(3, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const old = startAndServe(world)
+      const [world, old] = serving(durable(3), { seed })
       const rest = others(world, old)
       writeAt(world, old, 2)
       isolate(world, old)
@@ -66,8 +54,7 @@ export const election: readonly Scenario[] = [
     mutants: ['M1'],
     play() {
       for (let steps = 1; steps <= 20; steps += 2) {
-        const world = worldOf(durable(3), { seed: steps, diskMs: 20 })
-        const [leader, voter] = leaderAndOthers(world)
+        const [world, leader, voter] = serving(durable(3), { seed: steps, diskMs: 20 })
         leader.crash()
         voter.crashAfterSteps = steps
         world.runFor(300)
@@ -83,8 +70,7 @@ export const election: readonly Scenario[] = [
     title: 'a would-be leader that crashes just after its own promise never uses that epoch again',
     mutants: ['M7b'],
     play: forSeeds(4, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [old, a, b] = leaderAndOthers(world)
+      const [world, old, a, b] = serving(durable(3), { seed })
       const before = epochIn(world)
       world.network.hold(a, b, 'newEpoch')
       world.network.hold(b, a, 'newEpoch')
@@ -107,8 +93,7 @@ export const election: readonly Scenario[] = [
     title: 'a voter that crashes while its epochs are written comes back with the ones before or the ones after',
     play() {
       for (let ms = 0; ms < 40; ms += 2) {
-        const world = worldOf(durable(3), { seed: ms + 1, diskMs: 10, isChoppy: true })
-        const [, writer, voter] = leaderAndOthers(world)
+        const [world, , writer, voter] = serving(durable(3), { seed: ms + 1, diskMs: 10, isChoppy: true })
         voter.crash()
         writeAt(world, writer, 5)
         voter.start()
@@ -126,8 +111,7 @@ export const election: readonly Scenario[] = [
     title: 'voters whose links come and go while they elect agree within two election timeouts',
     mutants: ['M13a'],
     play: forSeeds(10, (seed) => {
-      const world = worldOf(durable(5), { seed, latencyMs: 20 })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(5), { seed, latencyMs: 20 })
       leader.crash()
       const rest = others(world, leader)
       for (let round = 0; round < 6; round += 1) {
@@ -145,9 +129,7 @@ export const election: readonly Scenario[] = [
     title: 'a member without a vote is not counted, whatever it acknowledges',
     mutants: ['M8'],
     play() {
-      const world = worldOf(durable(3, 2))
-      const old = startAndServe(world)
-      const [a, b] = others(world, old).slice(0, 2) as [SimMember, SimMember]
+      const [world, old, a, b] = serving(durable(3, 2))
       writeAt(world, a, 3)
       old.crash()
       world.network.hold(a, b, 'ackNewLeader')
@@ -167,8 +149,7 @@ export const election: readonly Scenario[] = [
     title: 'a voter that sees one peer and not the leader does not depose the leader',
     mutants: ['M13a'],
     play() {
-      const world = worldOf(durable(3))
-      const [leader, cut, linked] = leaderAndOthers(world)
+      const [world, leader, cut, linked] = serving(durable(3))
       const epoch = epochIn(world)
       isolate(world, cut, [leader])
       // Later, the leader hands over to the voter that reaches both (broken-links.ts).
@@ -186,8 +167,7 @@ export const election: readonly Scenario[] = [
     title: 'a voter that was alone for minutes returns without an election',
     mutants: ['M13a'],
     play() {
-      const world = worldOf(durable(3))
-      const [leader, cut, linked] = leaderAndOthers(world)
+      const [world, leader, cut, linked] = serving(durable(3))
       const epoch = epochIn(world)
       isolate(world, cut)
       world.runFor(600_000)
@@ -205,11 +185,9 @@ export const election: readonly Scenario[] = [
     isLong: true,
     play() {
       for (let steps = 1; steps <= 30; steps += 1) {
-        const world = worldOf(durable(3), { seed: steps })
-        const leader = startAndServe(world)
+        const [world, leader] = serving(durable(3), { seed: steps })
         writeAt(world, leader, 2)
-        for (const member of world.members) member.crash()
-        world.startAll()
+        restartAll(world)
         const candidate = world.members.at(-1) as SimMember
         candidate.crashAfterSteps = steps
         world.runFor(500)
@@ -225,8 +203,7 @@ export const election: readonly Scenario[] = [
     title: 'a leader goes to its next epoch before the counter of this one ends',
     mutants: ['X17', 'X9'],
     play() {
-      const world = worldOf(durable(3), { counterLast: 5 })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(3), { counterLast: 5 })
       const epoch = epochIn(world)
       for (let round = 0; round < 6; round += 1) for (const member of world.members) writeAt(world, member, 3)
       // A follower may learn of the last commit while its leader is moving to the next epoch.
@@ -240,8 +217,7 @@ export const election: readonly Scenario[] = [
     title: 'a leader without its quorum acknowledges nothing, answers no linearizable read, and steps down',
     mutants: ['M55', 'M12'],
     play() {
-      const world = worldOf(durable(3))
-      const [leader, other] = leaderAndOthers(world)
+      const [world, leader, other] = serving(durable(3))
       writeAt(world, leader)
       isolate(world, leader)
       world.runFor(world.options.timing.syncLimitMs - 100)
@@ -261,8 +237,7 @@ export const election: readonly Scenario[] = [
     title: 'of five voters, a leader with one follower answers no linearizable read of it',
     mutants: ['X86'],
     play() {
-      const world = worldOf(durable(5))
-      const [leader, asker, ...rest] = leaderAndOthers(world)
+      const [world, leader, asker, ...rest] = serving(durable(5))
       writeAt(world, asker)
       for (const side of [leader, asker]) isolate(world, side, rest)
       world.runFor(100)
@@ -279,8 +254,7 @@ export const election: readonly Scenario[] = [
     mutants: ['M55', 'M55b'],
     play() {
       for (let seed = 1; seed <= 6; seed += 1) {
-        const world = worldOf(durable(3), { seed })
-        const [leader, other] = leaderAndOthers(world)
+        const [world, leader, other] = serving(durable(3), { seed })
         writeAt(world, leader)
         isolate(world, leader)
         world.runFor(10)
@@ -294,10 +268,8 @@ export const election: readonly Scenario[] = [
         settle(world)
       }
       // A quorum that confirms an earlier round proves nothing about this read.
-      const world = worldOf(durable(3), { isChoppy: true })
-      const leader = startAndServe(world)
-      const followers = others(world, leader)
-      const [writer, third] = followers as [SimMember, SimMember]
+      const [world, leader, writer, third] = serving(durable(3), { isChoppy: true })
+      const followers = [writer, third]
       writeAt(world, writer)
       const before = leader.peer?.zab.role
       assert.ok(before?.name === 'leading')
@@ -314,8 +286,7 @@ export const election: readonly Scenario[] = [
   {
     title: 'an election is not blocked by a voter that is ahead and reaches no quorum',
     play() {
-      const world = worldOf(durable(5))
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(5))
       writeAt(world, leader)
       isolate(world, leader)
       submitAt(world, leader, 3)
@@ -333,10 +304,8 @@ export const election: readonly Scenario[] = [
   {
     title: 'an election refuses an epoch that it has promised to another leader',
     play() {
-      const world = worldOf(durable(3), { isChoppy: true }, { without: ['PossibleMessages'] })
-      const [leader, follower] = leaderAndOthers(world)
-      follower.crash()
-      follower.start()
+      const [world, leader, follower] = serving(durable(3), { isChoppy: true }, { without: ['PossibleMessages'] })
+      restart(follower)
       const roleOf = (): Following | undefined => {
         const role = follower.peer?.zab.role
         return role?.name === 'following' ? role : undefined
@@ -354,8 +323,7 @@ export const election: readonly Scenario[] = [
     title: 'an election is not held where event loops stand still for 300 ms now and then, in an hour',
     isLong: true,
     play() {
-      const world = worldOf(durable(3), { timing: defaultLimits.timing })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(3), { timing: defaultLimits.timing })
       const epoch = epochIn(world)
       for (const member of world.members) stallNowAndThen(world, member, 300)
       world.runFor(3_600_000)

@@ -3,20 +3,11 @@ import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { MemberSpec, SimMember } from '../sim-member.ts'
 import { specsOf } from '../specs.ts'
-import { durable, isolate, others, startAndServe, startFounders, volatile, worldOf, writeAt } from '../stage.ts'
+import { durable, isolate, others, restart, startFounders, volatile, worldOf, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
 export const founding: readonly Scenario[] = [
-  {
-    title: 'founding takes three founders to their first write',
-    play() {
-      const world = worldOf(durable(3))
-      startAndServe(world)
-      for (const member of world.members) writeAt(world, member)
-      settle(world)
-    },
-  },
   {
     origin: 'ZooKeeper, two bootstraps',
     title: 'founding survives a crash of each founder at each step, and founds one ensemble',
@@ -134,8 +125,7 @@ export const founding: readonly Scenario[] = [
         }
         if (!world.runFor(10_000, isOfNext)) continue
         reached += 1
-        voter.crash()
-        voter.start()
+        restart(voter)
         settle(world)
       }
       assert.ok(reached > 1, `${reached} times`)

@@ -9,7 +9,8 @@ import {
   namesake,
   others,
   relist,
-  startAndServe,
+  restart,
+  serving,
   startFounders,
   submitAt,
   votersOf,
@@ -130,8 +131,7 @@ export const givenUpChanges: readonly Scenario[] = [
       // Both new founders are here, and neither votes: a voter that is gone has the address of one of them.
       c.crash()
       relist(d, list)
-      d.crash()
-      d.start()
+      restart(d)
       y.start()
       assert.ok(world.runFor(20_000, () => foundersOf(d).join() === list.join()))
       assert.ok(votersOf(d).includes(y.id))
@@ -143,8 +143,7 @@ export const givenUpChanges: readonly Scenario[] = [
     title: 'a leader refuses a request that would leave no quorum, and goes on',
     mutants: ['X93'],
     play() {
-      const world = worldOf(durable(2, 3))
-      startAndServe(world)
+      const [world] = serving(durable(2, 3))
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       assert.ok(world.runFor(10_000, () => votersOf(a).length === 5))
       b.crash()

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { MembershipOutcome } from '../../../lib/core/zab/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, epochIn, leaderAndOthers, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import { durable, epochIn, restart, serving, submitAt, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -15,8 +15,7 @@ export const hangingStores: readonly Scenario[] = [
     title: 'LG18: a store that hangs delays no write, whoever has it and whoever writes',
     mutants: ['C8', 'C9', 'C10'],
     play: forSeeds(12, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      startAndServe(world)
+      const [world] = serving(durable(3), { seed })
       for (const member of world.members) writeAt(world, member)
       const epoch = epochIn(world)
       const slow = world.members[seed % 3] as SimMember
@@ -32,8 +31,7 @@ export const hangingStores: readonly Scenario[] = [
       assert.equal(epochIn(world), epoch)
       assert.ok(world.isServing())
       // It loses what it has served. The others have that on their disks.
-      slow.crash()
-      slow.start()
+      restart(slow)
       settle(world)
     }),
   },
@@ -41,8 +39,7 @@ export const hangingStores: readonly Scenario[] = [
     title: 'a member whose store falls far behind gives up its role, unless it is needed for a quorum',
     mutants: ['C11', 'X84'],
     play() {
-      const world = worldOf(durable(3), { tail: { entries: 1000, bytes: 1 << 10 } })
-      const [leader, follower, gone] = leaderAndOthers(world)
+      const [world, leader, follower, gone] = serving(durable(3), { tail: { entries: 1000, bytes: 1 << 10 } })
       writeAt(world, follower)
       gone.crash()
       world.runFor(500)
@@ -63,8 +60,7 @@ export const hangingStores: readonly Scenario[] = [
   {
     title: 'LG18: goes on without a would-be leader whose store hangs',
     play: forSeeds(10, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [first, next, other] = leaderAndOthers(world)
+      const [world, first, next, other] = serving(durable(3), { seed })
       for (const member of [next, other]) writeAt(world, member)
       first.crash()
       next.diskStalledUntil = world.now + 30_000
@@ -78,8 +74,12 @@ export const hangingStores: readonly Scenario[] = [
     title: 'an operator who wants another leader than one whose store hangs is told that this takes too long',
     mutants: ['X85'],
     play: forSeeds(5, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const { leader, follower, gone } = withHangingStore(world)
+      const [world, leader, follower, gone] = serving(durable(3), { seed })
+      writeAt(world, leader)
+      gone.crash()
+      world.runFor(100)
+      leader.diskStalledUntil = world.now + slowMs
+      submitAt(world, leader, 1)
       // The store counts as hanging from here on.
       world.runFor(3_000)
       let outcome: MembershipOutcome | undefined
@@ -95,14 +95,3 @@ export const hangingStores: readonly Scenario[] = [
     }),
   },
 ]
-
-/** Three members: one is down, and the leader's store hangs with a pending write. */
-function withHangingStore(world: ReturnType<typeof worldOf>): Record<'leader' | 'follower' | 'gone', SimMember> {
-  const [leader, follower, gone] = leaderAndOthers(world)
-  writeAt(world, leader)
-  gone.crash()
-  world.runFor(100)
-  leader.diskStalledUntil = world.now + 30_000
-  submitAt(world, leader, 1)
-  return { leader, follower, gone }
-}

@@ -3,21 +3,22 @@ import assert from 'node:assert/strict'
 import type { CoreWorld, WorldOptions } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, leaderAndOthers, worldOf, writeAt } from '../stage.ts'
+import { durable, serving, writeAt } from '../stage.ts'
 
 interface Laggard {
+  readonly world: CoreWorld
   readonly leader: SimMember
   /** Down, and behind. */
   readonly member: SimMember
   readonly other: SimMember
 }
 
-export function laggard(world: CoreWorld, writes = 12): Laggard {
-  const [leader, member, other] = leaderAndOthers(world)
+export function laggard(options: Partial<WorldOptions>, writes = 12): Laggard {
+  const [world, leader, member, other] = serving(durable(3), options)
   writeAt(world, other, 2)
   member.crash()
   writeAt(world, other, writes)
-  return { leader, member, other }
+  return { world, leader, member, other }
 }
 
 const steps = 45
@@ -26,12 +27,11 @@ const steps = 45
 export function crashAtEachStep(
   mark: string,
   options: Partial<WorldOptions>,
-  prepare: (world: CoreWorld) => SimMember = (world) => laggard(world).member,
+  prepare: (options: Partial<WorldOptions>) => Pick<Laggard, 'world' | 'member'> = laggard,
 ): void {
   let reached = 0
   for (let step = 1; step <= steps; step += 1) {
-    const world = worldOf(durable(3), { seed: step, isChoppy: true, ...options })
-    const member = prepare(world)
+    const { world, member } = prepare({ seed: step, isChoppy: true, ...options })
     member.start()
     member.crashAfterSteps = step
     world.network.heal()

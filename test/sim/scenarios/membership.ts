@@ -14,10 +14,10 @@ import {
   epochIn,
   foundersOf,
   isolate,
-  leaderAndOthers,
   others,
   relist,
-  startAndServe,
+  restart,
+  serving,
   startFounders,
   votersOf,
   worldOf,
@@ -97,14 +97,12 @@ export const membership: readonly Scenario[] = [
     title:
       'a voter without a disk is no quorum when the two that have one are down, and serves with the first that is back',
     play() {
-      const world = worldOf(specsOf(3, 0, (index) => index > 0))
+      const [world] = serving(specsOf(3, 0, (index) => index > 0))
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
-      startAndServe(world)
       writeAt(world, a, 2)
       for (const member of [b, c]) member.crash()
       assert.ok(!world.runFor(20_000, () => world.leader !== undefined))
-      a.crash()
-      a.start()
+      restart(a)
       assert.ok(!world.runFor(20_000, () => world.leader !== undefined))
       b.start()
       assert.ok(!world.runFor(5000, () => world.leader !== undefined), 'who forgot does not count')
@@ -117,11 +115,8 @@ export const membership: readonly Scenario[] = [
     shows: 'MB11',
     title: 'all four that leave at the same moment may go, the leader among them or not',
     play: forSeeds(5, (seed) => {
-      const world = worldOf(
-        specsOf(5, 0, () => seed % 2 === 0),
-        { seed },
-      )
-      const leader = startAndServe(world)
+      const specs = specsOf(5, 0, () => seed % 2 === 0)
+      const [world, leader] = serving(specs, { seed })
       writeAt(world, leader, 2)
       const stays = world.members[seed - 1] as SimMember
       for (const member of others(world, stays))
@@ -144,8 +139,7 @@ export const membership: readonly Scenario[] = [
     shows: 'MB11',
     title: 'five that become one by crashes serve nobody, and lose nothing',
     play() {
-      const world = worldOf(durable(5))
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(5))
       writeAt(world, leader, 3)
       const begun = changesIn(leader)
       for (const member of others(world, leader)) member.crash()
@@ -161,8 +155,7 @@ export const membership: readonly Scenario[] = [
     title: 'addresses of a member change by one entry: it is the same one, with its seat',
     play() {
       for (const isDurable of [true, false]) {
-        const world = worldOf(specsOf(3, 2, (index) => index < 3 || isDurable))
-        const leader = startAndServe(world)
+        const [world, leader] = serving(specsOf(3, 2, (index) => index < 3 || isDurable))
         const d = world.member('d')
         assert.ok(world.runFor(10_000, () => votersOf(leader).length === 5))
         world.runFor(2000)
@@ -188,8 +181,7 @@ export const membership: readonly Scenario[] = [
   {
     title: 'addresses of a founder change together with the list',
     play() {
-      const world = worldOf(durable(3))
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(3))
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       writeAt(world, leader)
       const list = ['host-a:1', 'host-c:1', 'host-x:1']
@@ -214,8 +206,7 @@ export const membership: readonly Scenario[] = [
     title: 'of three voters, only one may stop, although two ask while both are there',
     mutants: ['K6'],
     play: forSeeds(5, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const [, first, second] = leaderAndOthers(world)
+      const [world, , first, second] = serving(durable(3), { seed })
       const answers: (string | undefined)[] = []
       first.ask({ kind: 'close' }, ({ code }) => answers.push(code))
       assert.ok(world.runFor(5000, () => answers.length === 1))
@@ -227,8 +218,7 @@ export const membership: readonly Scenario[] = [
   {
     title: 'leadership that is asked for by two at the same moment goes to one after the other',
     play: forSeeds(4, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const leader = startAndServe(world)
+      const [world, leader] = serving(durable(3), { seed })
       const { terms } = world.history
       const led: (string | undefined)[] = []
       for (const member of others(world, leader))
@@ -310,8 +300,7 @@ export const membership: readonly Scenario[] = [
           for (const member of listed) {
             writeAt(world, leaver)
             relist(member, list)
-            member.crash()
-            member.start()
+            restart(member)
             const hasSeat = (): boolean => member === newcomer || votersOf(leaver).includes(member.id)
             assert.ok(world.runFor(20_000, () => world.isServing() && hasSeat()))
           }
@@ -343,8 +332,7 @@ interface Led {
 
 /** Five founders that vote, and two observers that could. */
 function fiveAndTwo(seed: number): Led & { readonly voters: readonly SimMember[] } {
-  const world = worldOf(durable(5, 2), { seed })
-  const leader = startAndServe(world)
+  const [world, leader] = serving(durable(5, 2), { seed })
   const isWhole = (): boolean => recordOf(leader, 'f') !== undefined && recordOf(leader, 'g') !== undefined
   assert.ok(world.runFor(5000, isWhole))
   world.runFor(2000)
@@ -354,8 +342,7 @@ function fiveAndTwo(seed: number): Led & { readonly voters: readonly SimMember[]
 
 /** Three voting founders, and an observer that takes the seat of one that leaves. `gone`: a voter, not the leader. */
 function threeAndOne(seed: number): Led & { readonly gone: SimMember } {
-  const world = worldOf(durable(3, 1), { seed, seats: 3 })
-  const leader = startAndServe(world)
+  const [world, leader] = serving(durable(3, 1), { seed, seats: 3 })
   assert.ok(world.runFor(5000, () => changesIn(leader).length > 0))
   world.runFor(2000)
   writeAt(world, leader)

@@ -8,7 +8,7 @@ import {
   isolate,
   namesake,
   others,
-  startAndServe,
+  serving,
   startFounders,
   submitAt,
   volatile,
@@ -24,8 +24,7 @@ export const names: readonly Scenario[] = [
     shows: 'VO9',
     title: 'an ensemble seats a member that forgot in the place of its predecessor',
     play() {
-      const world = worldOf(volatile(3))
-      const leader = startAndServe(world)
+      const [world, leader] = serving(volatile(3))
       writeAt(world, leader, 3)
       for (const member of others(world, leader)) {
         const before = member.id

@@ -5,17 +5,7 @@ import { ReplicatedState } from '../../../lib/core/tree/apply.ts'
 import { digestOfState, stateFrom } from '../../core/tree/state.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import {
-  durable,
-  isolate,
-  leaderAndOthers,
-  openAt,
-  performAt,
-  startAndServe,
-  submitAt,
-  worldOf,
-  writeAt,
-} from '../stage.ts'
+import { durable, isolate, openAt, performAt, restart, restartAll, serving, submitAt, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -31,12 +21,11 @@ export const sessions: readonly Scenario[] = [
     mutants: ['M63b', 'M63a'],
     play() {
       for (let ms = 0; ms < 40; ms += 2) {
-        const world = worldOf(durable(3), {
+        const [world, leader, member, other] = serving(durable(3), {
           seed: ms + 1,
           latencyMs: 4,
           tail: { entries: ms % 4 === 0 ? 0 : 100, bytes: 1 << 20 },
         })
-        const [leader, member, other] = leaderAndOthers(world)
         writeAt(world, member, 1)
         submitAt(world, member, 3)
         world.runFor(ms / 2)
@@ -60,8 +49,7 @@ export const sessions: readonly Scenario[] = [
     title: 'a leader that dies between commit and answer leaves the answer to be had from the next one',
     play() {
       for (let ms = 0; ms < 24; ms += 2) {
-        const world = worldOf(durable(3), { seed: ms + 1, latencyMs: 4 })
-        const [leader, member] = leaderAndOthers(world)
+        const [world, leader, member] = serving(durable(3), { seed: ms + 1, latencyMs: 4 })
         writeAt(world, member, 1)
         submitAt(world, member, 3)
         world.runFor(ms)
@@ -78,8 +66,7 @@ export const sessions: readonly Scenario[] = [
     origin: 'ZOOKEEPER-1496, ZOOKEEPER-1208',
     title: 'what is written after the end of a session fails, and leaves no ephemeral node behind',
     play() {
-      const world = worldOf(durable(3), { latencyMs: 10 })
-      const [, a, b] = leaderAndOthers(world)
+      const [world, , a, b] = serving(durable(3), { latencyMs: 10 })
       writeAt(world, a, 1)
       const session = world.sessions[0]
       assert.ok(session !== undefined)
@@ -111,8 +98,7 @@ export const sessions: readonly Scenario[] = [
     title: 'a follower that was down when a session ended has none of its nodes afterwards',
     play() {
       for (const entries of [0, 1000]) {
-        const world = worldOf(durable(3), { tail: { entries, bytes: 1 << 20 } })
-        const [, down, owner] = leaderAndOthers(world)
+        const [world, , down, owner] = serving(durable(3), { tail: { entries, bytes: 1 << 20 } })
         writeAt(world, owner, 1)
         performAt(world, owner, { type: 'create', path: '/e', data, mode: 'ephemeral' })
         down.crash()
@@ -127,13 +113,11 @@ export const sessions: readonly Scenario[] = [
     origin: 'ZOOKEEPER-1367, ZOOKEEPER-2919',
     title: 'when all restart, the sessions whose clients are gone expire, and their nodes go with them',
     play() {
-      const world = worldOf(durable(3), { sessionTimeoutsMs: [2000] })
-      startAndServe(world)
+      const [world] = serving(durable(3), { sessionTimeoutsMs: [2000] })
       const [a] = world.members as [SimMember]
       openAt(world, a, 2000)
       performAt(world, a, { type: 'create', path: '/e', data, mode: 'ephemeral' })
-      for (const member of world.members) member.crash()
-      world.startAll()
+      restartAll(world)
       settle(world)
       assert.equal(a.peer?.state.tree.find('/e'), undefined)
     },
@@ -144,8 +128,7 @@ export const sessions: readonly Scenario[] = [
       'an answer that waited for the disk of a lone leader does not reach the next process of the member that asked',
     mutants: ['O6'],
     play() {
-      const world = worldOf(durable(1, 1), { diskMs: 60, sessionTimeoutsMs: [2000] })
-      const [leader, asker] = leaderAndOthers(world)
+      const [world, leader, asker] = serving(durable(1, 1), { diskMs: 60, sessionTimeoutsMs: [2000] })
       openAt(world, asker, 8000)
       performAt(world, asker, { type: 'create', path: '/e', data, mode: 'ephemeral' })
       const proofs = (): number => world.marks.get('heartbeat.provesDisk') ?? 0
@@ -163,15 +146,13 @@ export const sessions: readonly Scenario[] = [
     title: 'what a process asked is forgotten with its link: the next process of that member gets no answer to it',
     mutants: ['O7', 'O8'],
     play() {
-      const world = worldOf(durable(5), { sessionTimeoutsMs: [1200] })
-      const [leader, asker, ...silent] = leaderAndOthers(world)
+      const [world, leader, asker, ...silent] = serving(durable(5), { sessionTimeoutsMs: [1200] })
       asker.host.openSession(8000)
       world.runFor(3000)
       for (const voter of silent) world.network.block(voter, leader)
       asker.ask({ kind: 'change', add: [], remove: [], seats: 3 })
       world.runFor(600)
-      asker.crash()
-      asker.start()
+      restart(asker)
       world.runFor(300)
       assert.equal(world.leader, leader)
       world.network.heal()
@@ -182,8 +163,7 @@ export const sessions: readonly Scenario[] = [
     origin: 'ZOOKEEPER-710, ZOOKEEPER-2886',
     title: 'a session that has moved is where it moved to, whatever its old host still sends',
     play() {
-      const world = worldOf(durable(3), { latencyMs: 2 })
-      const [leader, a, b] = leaderAndOthers(world)
+      const [world, leader, a, b] = serving(durable(3), { latencyMs: 2 })
       writeAt(world, a, 1)
       world.network.hold(a, leader, 'request')
       const session = world.sessions[0]
@@ -211,8 +191,7 @@ export const sessions: readonly Scenario[] = [
     origin: 'etcd#17425',
     title: 'a deposed leader that wakes up with expiries due ends no session',
     play() {
-      const world = worldOf(durable(3), { sessionTimeoutsMs: [3000] })
-      const [leader, a] = leaderAndOthers(world)
+      const [world, leader, a] = serving(durable(3), { sessionTimeoutsMs: [3000] })
       openAt(world, a, 3000)
       const session = world.sessions[0]
       leader.pause()
@@ -231,8 +210,7 @@ export const sessions: readonly Scenario[] = [
     title: 'a leader whose process stood still blames no session for it: what was on its way counts',
     mutants: ['M66'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed, sessionTimeoutsMs: [1000] })
-      const [leader, a] = leaderAndOthers(world)
+      const [world, leader, a] = serving(durable(3), { seed, sessionTimeoutsMs: [1000] })
       for (const member of [a, leader]) {
         openAt(world, member, 1000)
       }
@@ -252,8 +230,7 @@ export const sessions: readonly Scenario[] = [
     origin: 'etcd#20616',
     title: 'who asks to keep a session alive whose end is in the log is told that it ends',
     play() {
-      const world = worldOf(durable(3), { latencyMs: 1, sessionTimeoutsMs: [1000] })
-      const [leader, slowA, slowB] = leaderAndOthers(world)
+      const [world, leader, slowA, slowB] = serving(durable(3), { latencyMs: 1, sessionTimeoutsMs: [1000] })
       openAt(world, slowA, 1000)
       const session = world.sessions[0]
       assert.ok(session !== undefined)
@@ -276,8 +253,7 @@ export const sessions: readonly Scenario[] = [
     title: 'a multi that fails leaves nothing behind: no node, no counter, no data',
     mutants: ['M42', 'M42b'],
     play() {
-      const world = worldOf(durable(3))
-      startAndServe(world)
+      const [world] = serving(durable(3))
       const [a] = world.members as [SimMember]
       writeAt(world, a, 1)
       const bytes = new Uint8Array([1])

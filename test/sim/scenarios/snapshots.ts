@@ -2,16 +2,7 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import {
-  durable,
-  leaderAndOthers,
-  performAt,
-  startAndServe,
-  startFounders,
-  submitAt,
-  worldOf,
-  writeAt,
-} from '../stage.ts'
+import { durable, performAt, restart, serving, startFounders, submitAt, worldOf, writeAt } from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
@@ -29,8 +20,7 @@ export const snapshots: readonly Scenario[] = [
       crashAtEachStep('sync.snapshot', { tail: noTail, chunkBytesMax: 1 })
       // Without a crash, a partial snapshot in memory does not count either.
       for (let ms = 0; ms < 60; ms += 3) {
-        const world = worldOf(durable(3), { seed: ms + 1, tail: noTail, chunkBytesMax: 1, latencyMs: 3 })
-        const { leader, member, other } = laggard(world)
+        const { world, leader, member, other } = laggard({ seed: ms + 1, tail: noTail, chunkBytesMax: 1, latencyMs: 3 })
         member.start()
         world.runFor(15 + ms)
         world.network.reset(leader, member)
@@ -49,14 +39,12 @@ export const snapshots: readonly Scenario[] = [
     title: 'a snapshot is durable before NEWLEADER is acknowledged, and what follows it fits',
     mutants: ['X62'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed, tail: noTail, diskMs: 4 })
-      const { leader, member } = laggard(world)
+      const { world, leader, member } = laggard({ seed, tail: noTail, diskMs: 4 })
       member.start()
       assert.ok(world.runFor(3000, () => world.isServing()))
       leader.crash()
       world.runFor(2000, () => world.leader !== undefined)
-      member.crash()
-      member.start()
+      restart(member)
       leader.start()
       settle(world)
     }),
@@ -87,8 +75,7 @@ export const snapshots: readonly Scenario[] = [
     title: 'where the first entry that a follower lacks is gone, it gets a snapshot and not a DIFF',
     mutants: ['M28'],
     play() {
-      const world = worldOf(durable(3), { tail: { entries: 3, bytes: 1 << 20 } })
-      const { member } = laggard(world)
+      const { world, member } = laggard({ tail: { entries: 3, bytes: 1 << 20 } })
       member.start()
       settle(world)
       assert.ok(world.marks.has('sync.snapshot'))
@@ -100,8 +87,7 @@ export const snapshots: readonly Scenario[] = [
     title: 'the data, counters and times of nodes are the same after a snapshot as after the log',
     mutants: ['M44a'],
     play() {
-      const world = worldOf(durable(3), { tail: noTail })
-      const { leader, member, other } = laggard(world, 2)
+      const { world, leader, member, other } = laggard({ tail: noTail }, 2)
 
       const data = new Uint8Array([1, 2, 3])
       performAt(world, other, { type: 'create', path: '/p', data, mode: 'persistent' })
@@ -124,8 +110,13 @@ export const snapshots: readonly Scenario[] = [
     play() {
       let resumed = 0
       for (let seed = 1; seed <= 20; seed += 1) {
-        const world = worldOf(durable(3), { seed, isChoppy: true, tail: noTail, chunkBytesMax: 1, latencyMs: 5 })
-        const [leader, follower, other] = leaderAndOthers(world)
+        const [world, leader, follower, other] = serving(durable(3), {
+          seed,
+          isChoppy: true,
+          tail: noTail,
+          chunkBytesMax: 1,
+          latencyMs: 5,
+        })
         follower.crash()
         writeAt(world, other, 30)
         follower.start()
@@ -179,11 +170,7 @@ export const snapshots: readonly Scenario[] = [
     title: 'a member that gets on with a snapshot joins, however much longer than the synchronization limit that takes',
     mutants: ['X88'],
     play() {
-      const world = worldOf(durable(3), { seed: 1, latencyMs: 100, chunkBytesMax: 100 })
-      startAndServe(world)
-      const [member, ...rest] = world.members as [SimMember, ...SimMember[]]
-      const leader = world.leader as SimMember
-      const late = leader === member ? (rest[0] as SimMember) : member
+      const [world, leader, late] = serving(durable(3), { seed: 1, latencyMs: 100, chunkBytesMax: 100 })
       writeAt(world, leader, 1)
       late.crash()
       late.wipe()

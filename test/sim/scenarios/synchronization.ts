@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { zxidPlus, zxidZero } from '../../../lib/core/zab/zxid.ts'
-import type { CoreWorld } from '../core-world.ts'
+import type { CoreWorld, WorldOptions } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, isolate, leaderAndOthers, startAndServe, submitAt, worldOf, writeAt } from '../stage.ts'
+import { durable, isolate, restart, serving, submitAt, writeAt } from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
@@ -27,8 +27,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'what is proposed and committed between NEWLEADER and UPTODATE is applied once, in order',
     mutants: ['X12'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed })
-      const { leader, member, other } = laggard(world, 3)
+      const { world, leader, member, other } = laggard({ seed }, 3)
       member.start()
       world.network.hold(member, leader, 'ackNewLeader')
       assert.ok(world.runFor(3000, () => world.network.isHolding(member, leader)))
@@ -45,8 +44,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['M35'],
     play() {
       for (let ms = 0; ms < 60; ms += 3) {
-        const world = worldOf(durable(3), { seed: ms + 1, diskMs: 8, isChoppy: true })
-        const { leader, member, other } = laggard(world)
+        const { world, leader, member, other } = laggard({ seed: ms + 1, diskMs: 8, isChoppy: true })
         member.start()
         world.runFor(15 + ms)
         member.crash()
@@ -66,8 +64,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['M19'],
     play() {
       for (let ms = 0; ms < 60; ms += 4) {
-        const world = worldOf(durable(3), { seed: ms + 1, diskMs: 8 })
-        const { member } = laggard(world)
+        const { world, member } = laggard({ seed: ms + 1, diskMs: 8 })
         member.start()
         world.runFor(15 + ms)
         for (const one of world.members) one.crash()
@@ -82,8 +79,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a new leader and its followers deliver its log when a quorum acknowledged NEWLEADER, not before',
     mutants: ['M11', 'M22'],
     play() {
-      const world = worldOf(durable(3))
-      const [old, a, b] = leaderAndOthers(world)
+      const [world, old, a, b] = serving(durable(3))
       writeAt(world, old, 2)
       world.network.hold(old, b, 'propose')
       world.network.hold(a, old, 'ack')
@@ -110,8 +106,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['X15'],
     play() {
       for (let seed = 1; seed <= 12; seed += 1) {
-        const world = worldOf(durable(3), { seed, diskMs: 10, isChoppy: true, counterLast: 4 })
-        const [leader, a, b] = leaderAndOthers(world)
+        const [world, leader, a, b] = serving(durable(3), { seed, diskMs: 10, isChoppy: true, counterLast: 4 })
         submitAt(world, a, 5)
         submitAt(world, b, 5)
         world.runFor(seed * 3)
@@ -120,8 +115,7 @@ export const synchronization: readonly Scenario[] = [
         settle(world)
       }
       // A learner that has not acknowledged NEWLEADER does not count, however long its log.
-      const world = worldOf(durable(3))
-      const [leader, a, b] = leaderAndOthers(world)
+      const [world, leader, a, b] = serving(durable(3))
       writeAt(world, leader, 2)
       world.network.reset(a, leader)
       world.network.hold(a, leader, 'ackNewLeader')
@@ -150,8 +144,7 @@ export const synchronization: readonly Scenario[] = [
     play() {
       // A follower loses its leader while NEWLEADER is being written, and follows the same one again.
       for (let ms = 0; ms < 40; ms += 2) {
-        const world = worldOf(durable(3), { seed: ms + 1, isChoppy: true })
-        const { leader, member } = laggard(world, 4)
+        const { world, leader, member } = laggard({ seed: ms + 1, isChoppy: true }, 4)
         member.start()
         const isTold = (): boolean => member.peer?.zab.epochs.current === leader.status?.epoch
         world.runFor(2000, () => member.peer?.zab.role.name === 'following' && isTold())
@@ -169,13 +162,11 @@ export const synchronization: readonly Scenario[] = [
     title: 'a tail that was never committed is cut from the disk, and gone after a restart',
     mutants: ['M16', 'M18b', 'M17'],
     play() {
-      const world = worldOf(durable(3))
-      const { old } = lostTail(world)
+      const { world, member: old } = lostTail()
       old.start()
       assert.ok(world.runFor(5000, () => world.isServing()))
       assert.ok(world.marks.has('sync.truncated'))
-      old.crash()
-      old.start()
+      restart(old)
       settle(world)
     },
   },
@@ -185,8 +176,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a tail that was never committed is cut from memory: its owner does not serve or spread it',
     mutants: ['M18a', 'M16'],
     play() {
-      const world = worldOf(durable(3))
-      const old = startAndServe(world)
+      const [world, old] = serving(durable(3))
       writeAt(world, old, 2)
       isolate(world, old)
       submitAt(world, old, 4)
@@ -207,8 +197,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a member whose disk fails in a truncation stops, and has cut or not when it is back',
     mutants: ['M18b'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed, diskMs: 3 })
-      const { old } = lostTail(world)
+      const { world, member: old } = lostTail({ seed, diskMs: 3 })
       old.start()
       world.runFor(2000, () => world.marks.has('sync.truncated'))
       old.failNextCommit()
@@ -224,8 +213,7 @@ export const synchronization: readonly Scenario[] = [
     mutants: ['M18a', 'M18b'],
     play() {
       for (let ms = 0; ms < 24; ms += 2) {
-        const world = worldOf(durable(3), { seed: ms + 1, diskMs: 3, isChoppy: true, latencyMs: 4 })
-        const { old, next } = lostTail(world)
+        const { world, member: old, next } = lostTail({ seed: ms + 1, diskMs: 3, isChoppy: true, latencyMs: 4 })
         old.start()
         world.runFor(2000, () => world.marks.has('sync.truncated'))
         world.runFor(ms / 2)
@@ -240,8 +228,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'whoever was synchronized while entries came in leads later without a hole',
     mutants: ['M21'],
     play: forSeeds(6, (seed) => {
-      const world = worldOf(durable(3), { seed, latencyMs: 5, tail: { entries: 6, bytes: 1 << 20 } })
-      const { leader, member, other } = laggard(world)
+      const { world, leader, member, other } = laggard({ seed, latencyMs: 5, tail: { entries: 6, bytes: 1 << 20 } })
       member.start()
       submitAt(world, other, 5)
       assert.ok(world.runFor(5000, () => world.isServing() && !other.host.isWaiting))
@@ -261,8 +248,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a follower with entries of an epoch that its leader never saw is cut to what they share',
     mutants: ['M16', 'M18a'],
     play() {
-      const world = worldOf(durable(5))
-      const first = startAndServe(world)
+      const [world, first] = serving(durable(5))
       writeAt(world, first, 2)
       isolate(world, first)
       submitAt(world, first, 3)
@@ -287,8 +273,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'a follower that has promised gets every proposal from its synchronization on',
     mutants: ['X12'],
     play() {
-      const world = worldOf(durable(3), { latencyMs: 10 })
-      const { member, other } = laggard(world, 3)
+      const { world, member, other } = laggard({ latencyMs: 10 }, 3)
       member.start()
       for (let round = 0; round < 20; round += 1) {
         submitAt(world, other, 1)
@@ -302,8 +287,7 @@ export const synchronization: readonly Scenario[] = [
     title: 'UPTODATE carries what is committed, not what the follower acknowledged',
     mutants: ['X13'],
     play() {
-      const world = worldOf(durable(5))
-      const [leader, late, ...mates] = leaderAndOthers(world)
+      const [world, leader, late, ...mates] = serving(durable(5))
       writeAt(world, leader, 2)
       late.crash()
       for (const mate of mates) world.network.hold(mate, leader, 'ack')
@@ -320,14 +304,17 @@ export const synchronization: readonly Scenario[] = [
     title: 'a synchronization survives a crash at each step of a TRUNC',
     isLong: true,
     play() {
-      crashAtEachStep('sync.truncated', {}, (world) => lostTail(world).old)
+      crashAtEachStep('sync.truncated', {}, lostTail)
     },
   },
   {
     title: 'a synchronization asks for a snapshot when a synchronization does not fit',
     play() {
-      const world = worldOf(durable(3), { isChoppy: true }, { without: ['PossibleMessages'] })
-      const [leader, follower, other] = leaderAndOthers(world)
+      const [world, leader, follower, other] = serving(
+        durable(3),
+        { isChoppy: true },
+        { without: ['PossibleMessages'] },
+      )
       follower.crash()
       writeAt(world, other, 3)
       follower.start()
@@ -348,8 +335,7 @@ export const synchronization: readonly Scenario[] = [
     shows: 'SY17',
     title: 'a synchronization never applies a proposal after a gap',
     play() {
-      const world = worldOf(durable(3), {}, { without: ['PossibleMessages'] })
-      const [leader, follower, other] = leaderAndOthers(world)
+      const [world, leader, follower, other] = serving(durable(3), {}, { without: ['PossibleMessages'] })
       writeAt(world, other, 3)
       const batch = leader.log.at(-1)
       assert.ok(batch !== undefined)
@@ -363,9 +349,9 @@ export const synchronization: readonly Scenario[] = [
   },
 ]
 
-/** Stops a leader that alone has some entries; the others go on. Returns the old and the new leader. */
-function lostTail(world: CoreWorld): { readonly old: SimMember; readonly next: SimMember } {
-  const old = startAndServe(world)
+/** Stops a leader that alone has some entries, `member`; the others go on under `next`. */
+function lostTail(options: Partial<WorldOptions> = {}): { world: CoreWorld; member: SimMember; next: SimMember } {
+  const [world, old] = serving(durable(3), options)
   writeAt(world, old, 2)
   isolate(world, old)
   submitAt(world, old, 4)
@@ -375,5 +361,5 @@ function lostTail(world: CoreWorld): { readonly old: SimMember; readonly next: S
   assert.ok(world.runFor(5000, () => world.leader !== undefined && world.leader !== old))
   const next = world.leader as SimMember
   writeAt(world, next, 3)
-  return { old, next }
+  return { world, member: old, next }
 }
