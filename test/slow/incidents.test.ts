@@ -3,23 +3,18 @@
  * them are proved on a virtual clock, by the scenes in test/monitoring.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import type { Said } from '../adapters/run-cli.ts'
-import { runCli } from '../adapters/run-cli.ts'
 import { Chromium, hasChromium } from '../browser/chromium.ts'
-import { ask } from '../children.ts'
+import { ask, stop } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import { incidents as scenes } from '../monitoring/scenes.ts'
-import { TempFolder } from '../temp-folder.ts'
+import { Orders, untilMatches } from './orders.ts'
 
-const app = fileURLToPath(new URL('./troubled-app.ts', import.meta.url))
-const secret = 'of the test'
+const program = ['--import', 'tsx', 'test/slow/troubled-app.ts']
 /** A host whose clock is a minute ahead. */
-const clockAhead = ['--import', 'data:text/javascript,const now=Date.now;Date.now=()=>now()+60000']
+const clockAhead = { NODE_OPTIONS: '--import "data:text/javascript,const now=Date.now;Date.now=()=>now()+60000"' }
 /** Files may not grow beyond 1.5 MiB: to the store, the same as a full disk. */
-const smallDisk = `trap '' XFSZ; ulimit -f 3000; exec "$@"`
+const smallDisk = ['sh', '-c', `trap '' XFSZ; ulimit -f 3000; exec "$@"`, 'sh']
 
 interface Incident {
   readonly name: string
@@ -37,55 +32,29 @@ interface Incident {
 }
 
 describe('an incident', () => {
-  const processes: ChildProcess[] = []
+  let orders: Orders
   /** The addresses of their pages. */
-  const pages: string[] = []
+  let pages: readonly string[]
   let browser: Chromium
-  let folder: TempFolder
-
-  let ports: readonly number[] = []
-  let environment: NodeJS.ProcessEnv = {}
 
   before(async function () {
     this.timeout(300_000)
-    folder = new TempFolder()
     assert.ok(hasChromium(), 'this needs the Debian package chromium, or the program that CHROMIUM names')
     browser = await Chromium.start()
-    ports = await freePorts(4)
-    const PEERS = ports
-      .slice(0, 3)
-      .map((port) => `ws://127.0.0.1:${port}`)
-      .join()
-    environment = { ...process.env, PEERS, COORD_SECRET: secret }
-    await Promise.all([start(1), start(2, { imports: clockAhead }), start(3, { isDiskSmall: true })])
+    orders = new Orders(program, await freePorts(4), 'ignore')
+    const starts = [{}, { env: clockAhead }, { isDurable: true, before: smallDisk }]
+    pages = await Promise.all(starts.map((start, index) => orders.start(index + 1, start)))
     while ((await cli('status')).code !== 0);
   })
 
   after(async () => {
     await browser?.[Symbol.asyncDispose]()
-    for (const child of processes) child.kill('SIGKILL')
-    folder[Symbol.dispose]()
+    await orders?.[Symbol.asyncDispose]()
   })
 
-  async function start(
-    number: number,
-    { imports = [], isDiskSmall = false, env = {} }: { imports?: string[]; isDiskSmall?: boolean; env?: object } = {},
-  ): Promise<void> {
-    const own = { NAME: `orders-${number}`, PORT: `${ports[number - 1]}` }
-    const disk = isDiskSmall ? { DIRECTORY: folder.at(`${number}`) } : {}
-    const command = [process.execPath, ...imports, '--import', 'tsx', app]
-    const child = spawn('sh', ['-c', isDiskSmall ? smallDisk : 'exec "$@"', 'sh', ...command], {
-      env: { ...environment, ...own, ...disk, ...env },
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    })
-    processes[number - 1] = child
-    const [url] = (await once(child, 'message')) as [string]
-    pages[number - 1] = url
-  }
+  const cli = (...words: readonly string[]): Promise<Said> => orders.cli(...words)
 
-  const cli = (...words: readonly string[]): Promise<Said> => runCli(words, environment)
-
-  const tell = (number: number, trouble: string): Promise<void> => ask(processes[number - 1] as ChildProcess, trouble)
+  const tell = (number: number, trouble: string): Promise<void> => ask(orders.process(number), trouble)
 
   const incidents: readonly Incident[] = [
     {
@@ -136,7 +105,7 @@ describe('an incident', () => {
       name: 'of a process that hangs',
       happens: async () => {
         await tell(2, 'lock')
-        processes[1]?.kill('SIGSTOP')
+        orders.process(2).kill('SIGSTOP')
       },
       command: ['why', 'orders-2'],
       cause: /its host is reachable, but the process hangs or is stopped/,
@@ -146,13 +115,13 @@ describe('an incident', () => {
         const { text } = await cli('free', '/locks/ledger', '--session')
         assert.match(text, /orders-2 .* does not release it: waiting until its timeout of 20\.0 s has passed/)
         assert.match(text, /the session of orders-2 .* has ended|orders-2 .* has released it/)
-        processes[1]?.kill('SIGCONT')
+        orders.process(2).kill('SIGCONT')
         while (/orders-2 +unreachable/.test((await cli('status')).text));
       },
     },
     {
       name: 'of a wrong secret',
-      happens: () => start(4, { env: { COORD_SECRET: 'another one' } }),
+      happens: () => orders.start(4, { env: { COORD_SECRET: 'another one' } }),
       command: ['events'],
       cause: /orders-4.*secret/,
       view: ['events', /orders-4.*secret/],
@@ -168,9 +137,7 @@ describe('an incident', () => {
     },
     {
       name: 'of a process that was killed',
-      happens: async () => {
-        processes[2]?.kill('SIGKILL')
-      },
+      happens: () => stop(orders.process(3)),
       command: ['status'],
       cause: /orders-3 +unreachable .*nothing listens/,
       view: ['', /orders-3 .*nothing listens/],
@@ -178,9 +145,7 @@ describe('an incident', () => {
     },
     {
       name: 'of a lost majority',
-      happens: async () => {
-        processes[1]?.kill('SIGKILL')
-      },
+      happens: () => stop(orders.process(2)),
       command: ['why', 'orders-1'],
       cause: /missing: orders-2[\s\S]*missing: orders-3|missing: orders-3[\s\S]*missing: orders-2/,
       view: ['', /Too few voters are reachable[\s\S]*orders-2[\s\S]*orders-3/],
@@ -192,20 +157,10 @@ describe('an incident', () => {
     it(`${name} has its cause named by \`${command.join(' ')}\`, and on the page`, async () => {
       assert.ok(scenes.some(({ alerts }) => alerts.includes(alert)))
       await happens()
-      let text = ''
-      for (let tries = 0; tries < 60 && !cause.test(text); tries += 1) {
-        if (tries > 0) await new Promise((resolve) => setTimeout(resolve, 500))
-        text = (await cli(...command)).text
-      }
-      assert.match(text, cause)
+      await orders.until(cause, ...command)
       const [address, shown] = view
-      text = ''
       const page = await browser.open(`${pages[pageOf - 1]}#${address}`)
-      for (let tries = 0; tries < 60 && !shown.test(text); tries += 1) {
-        if (tries > 0) await new Promise((resolve) => setTimeout(resolve, 500))
-        text = await page.text('main')
-      }
-      assert.match(text, shown)
+      await untilMatches(shown, () => page.text('main'))
       await ends?.()
     }).timeout(120_000)
 })

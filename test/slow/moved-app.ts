@@ -1,13 +1,11 @@
 /** A founder whose folder is moved: it tells its warnings, writes what it is told, and answers with what it reads. */
 import { joinEnsemble } from 'embedded-coord'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
+import { ownOptions } from './own-options.ts'
 
-const { NAME, PORT, PEERS, COORD_SECRET, DIRECTORY = '' } = process.env
+const { DIRECTORY = '' } = process.env
 const coord = await joinEnsemble({
-  name: NAME,
-  listen: { port: Number(PORT) },
-  peers: PEERS?.split(','),
-  secret: COORD_SECRET,
+  ...ownOptions,
   storage: new FileStorage(DIRECTORY, { segmentBytes: 1 << 20 }),
   valueEncoding: 'utf8',
 })

@@ -1,16 +1,9 @@
 /** A member under observation: on command, it takes a lock, or blocks its event loop. */
 import { joinEnsemble } from '../../lib/index.ts'
+import { ownOptions } from './own-options.ts'
 
-const { NAME, PORT, PEERS, COORD_SECRET } = process.env
-const coord = await joinEnsemble({
-  name: NAME,
-  listen: { port: Number(PORT) },
-  peers: PEERS?.split(','),
-  secret: COORD_SECRET,
-  sessionTimeoutMs: 3000,
-  valueEncoding: 'utf8',
-})
-if (NAME === 'orders-1') await coord.create('/config', '1')
+const coord = await joinEnsemble({ ...ownOptions, sessionTimeoutMs: 3000, valueEncoding: 'utf8' })
+if (ownOptions.name === 'orders-1') await coord.create('/config', '1')
 process.send?.('joined')
 
 process.on('message', (what) => {

@@ -1,51 +1,29 @@
 /** An operator's questions at 3 a.m. One command answers each, while one of three processes is dead and one hangs. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import type { Said } from '../adapters/run-cli.ts'
-import { runCli } from '../adapters/run-cli.ts'
 import { built } from '../bundle.ts'
 import { ask } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
-import { folderFor } from '../temp-folder.ts'
+import { until } from '../sockets/fixture.ts'
+import { Orders } from './orders.ts'
 
 const app = await built('test/slow/operated-app.ts')
 
 describe('an operator at 3 a.m.', () => {
-  const processes: ChildProcess[] = []
-
-  let environment: NodeJS.ProcessEnv = {}
+  let orders: Orders
 
   before(async function () {
     this.timeout(300_000)
-    const ports = await freePorts(3)
-    const PEERS = ports.map((port) => `ws://127.0.0.1:${port}`).join()
-    environment = { ...process.env, PEERS, COORD_SECRET: 'of the test' }
-    const joined = ports.map(async (port, index) => {
-      const env = { ...environment, NAME: `orders-${index + 1}`, PORT: `${port}` }
-      const child = fork(app, { env, execArgv: [] })
-      processes.push(child)
-      await once(child, 'message')
-    })
-    await Promise.all(joined)
+    orders = new Orders([app], await freePorts(3))
+    await Promise.all([1, 2, 3].map((number) => orders.start(number)))
   })
 
-  after(() => {
-    for (const child of processes) child.kill('SIGKILL')
-  })
-  const folder = folderFor('all')
+  after(() => orders[Symbol.asyncDispose]())
 
-  const cli = (...words: readonly string[]): Promise<Said> => runCli(words, environment)
-
-  /** Sends a process a command, and waits until it is done. */
-  const tell = (index: number, what: string): Promise<void> => ask(processes[index] as ChildProcess, what)
-
-  async function eventually(look: () => Promise<boolean>): Promise<void> {
-    while (!(await look())) await new Promise((resolve) => setTimeout(resolve, 100))
-  }
+  const cli = (...words: readonly string[]): Promise<Said> => orders.cli(...words)
 
   async function saved(): Promise<string> {
-    const file = folder.at('tree')
+    const file = orders.folder.at('tree')
     assert.equal((await cli('snapshot', file)).code, 0)
     return file
   }
@@ -55,9 +33,9 @@ describe('an operator at 3 a.m.', () => {
     const status = await cli('status')
     assert.deepEqual([status.code, /a quorum serves: orders-\d leads/.test(status.out)], [0, true], status.error)
     // Which process holds the lock, who waits, and whose is that session?
-    await tell(0, 'lock')
+    await ask(orders.process(1), 'lock')
     const held = JSON.parse((await cli('who', '/locks/ledger', '--json')).out)
-    assert.deepEqual([held.holders[0].member, held.holders[0].pid], ['orders-1', processes[0]?.pid])
+    assert.deepEqual([held.holders[0].member, held.holders[0].pid], ['orders-1', orders.process(1).pid])
     assert.match((await cli('sessions', held.holders[0].session)).out, /orders-1 .*\/locks\/ledger\//)
     // May this member be stopped?
     assert.equal((await cli('can-stop', 'orders-2')).code, 0)
@@ -66,12 +44,10 @@ describe('an operator at 3 a.m.', () => {
   }).timeout(300_000)
 
   it('has them answered while one process hangs', async () => {
-    await tell(0, 'lock')
-    processes[0]?.send('block')
+    await ask(orders.process(1), 'lock')
+    orders.process(1).send('block')
     // Why did orders-1 lose its lock, although it cannot answer?
-    await eventually(async () =>
-      /of orders-1 expired, and its nodes were deleted: \/locks\/ledger/.test((await cli('why', 'orders-1')).out),
-    )
+    await orders.until(/of orders-1 expired, and its nodes were deleted: \/locks\/ledger/, 'why', 'orders-1')
     // Why is nothing written, which member is down?
     const status = await cli('status')
     assert.equal(status.code, 0)
@@ -89,8 +65,8 @@ describe('an operator at 3 a.m.', () => {
   }).timeout(300_000)
 
   it('has them answered when there is no quorum left', async () => {
-    processes[1]?.kill('SIGKILL')
-    await eventually(async () => (await cli('status')).code === 2)
+    orders.process(2).kill('SIGKILL')
+    await until('there is no quorum', async () => (await cli('status')).code === 2, 240_000)
     const why = await cli('why', 'orders-3')
     assert.deepEqual([why.code, /missing: orders-2/.test(why.out)], [2, true])
     assert.equal((await cli('get', '/config')).code, 2)

@@ -3,8 +3,9 @@ import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { ReplicatedState } from '../../lib/core/tree/apply.ts'
 import type { Applied } from '../../lib/core/tree/operation.ts'
 import { joinEnsemble } from '../../lib/index.ts'
+import { ownOptions } from './own-options.ts'
 
-const { NAME, PORT, PEERS, COORD_SECRET, DIRECTORY, FILE } = process.env
+const { DIRECTORY, FILE } = process.env
 
 type Apply = (this: ReplicatedState, ...entry: Parameters<ReplicatedState['apply']>) => Applied
 
@@ -21,10 +22,7 @@ process.on('message', () => {
 })
 
 await joinEnsemble({
-  name: NAME,
-  listen: { port: Number(PORT) },
-  peers: PEERS?.split(','),
-  secret: COORD_SECRET,
+  ...ownOptions,
   waitFor: 'start',
   ...(DIRECTORY === undefined ? {} : { storage: new FileStorage(DIRECTORY) }),
   ...(FILE === undefined ? {} : { restoreFrom: FILE }),

@@ -2,13 +2,11 @@
 import { serveOperatorPage } from '../../adapters/operator/index.ts'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
+import { ownOptions } from './own-options.ts'
 
-const { NAME, PORT, PEERS, COORD_SECRET, DIRECTORY } = process.env
+const { DIRECTORY } = process.env
 const coord = await joinEnsemble({
-  name: NAME,
-  listen: { port: Number(PORT) },
-  peers: PEERS?.split(','),
-  secret: COORD_SECRET,
+  ...ownOptions,
   sessionTimeoutMs: 20_000,
   valueEncoding: 'json',
   waitFor: 'start',
