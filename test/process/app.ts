@@ -15,7 +15,6 @@ type Command =
       readonly peers: string[]
       readonly dir?: string
       readonly store?: 'level' | 'file'
-      readonly joinTimeoutMs?: number
     }
   | { readonly type: 'write'; readonly paceMs?: number }
   | { readonly type: 'stop' | 'role' | 'list' | 'close' }
@@ -49,7 +48,7 @@ process.on('disconnect', () => process.exit())
 
 async function perform(command: Command): Promise<object> {
   if (command.type === 'join') {
-    const { name, port, peers, dir, store, joinTimeoutMs = 50_000 } = command
+    const { name, port, peers, dir, store } = command
     // Short files, so that there are several.
     const opened = (path: string): JoinOptions['storage'] =>
       store === 'file' ? new FileStorage(path, { segmentBytes: 0x1_0000 }) : new ClassicLevel(path)
@@ -61,7 +60,7 @@ async function perform(command: Command): Promise<object> {
       valueEncoding: 'utf8',
       requestTimeoutMs: 3000,
       // Earlier than the parent's: it says why.
-      joinTimeoutMs,
+      joinTimeoutMs: 50_000,
       storage,
     })
     const { member } = coord

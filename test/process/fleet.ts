@@ -57,10 +57,6 @@ export class App {
     return answer
   }
 
-  signal(name: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child.kill(name)
-  }
-
   async kill(): Promise<void> {
     await stop(this.#child)
   }
@@ -115,25 +111,32 @@ export class Fleet implements AsyncDisposable {
     return ids.filter((id, index) => index > 0 && id !== ids[index - 1]).length
   }
 
-  async start(): Promise<void> {
-    if (this.#ports.length === 0) this.#ports = await freePorts(this.size)
-    await Promise.all(this.#ports.map((_, index) => this.launch(index)))
+  /** When all have joined, they begin to write. */
+  async start(paceMs = 0): Promise<void> {
+    this.#ports = await freePorts(this.size)
+    const apps = await Promise.all(this.#ports.map((_, index) => this.launch(index)))
+    await Promise.all(apps.map((app) => app.ask('write', { paceMs })))
   }
 
   /** `build`: a program instead of this fleet's. Rejects if it cannot join; then the process is gone. */
-  async launch(index: number, build: string = this.script, joinTimeoutMs?: number): Promise<App> {
+  async launch(index: number, build: string = this.script): Promise<App> {
     const app = new App(this, build)
     this.apps[index] = app
     const peers = this.#ports.map((port) => `ws://127.0.0.1:${port}`)
     const store = this.#store
     const dir = store === 'none' ? {} : { store, dir: this.#directory.at(`${index}`) }
     try {
-      await app.ask('join', { name: `app-${index}`, port: this.#ports[index], peers, joinTimeoutMs, ...dir })
+      await app.ask('join', { name: `app-${index}`, port: this.#ports[index], peers, ...dir })
     } catch (error) {
       await app.kill()
       throw error
     }
     return app
+  }
+
+  /** Launches a process that writes until it is stopped. `paceMs`: its pause between two writes. */
+  async launchWriter(index: number, paceMs = 0, build?: string): Promise<void> {
+    await (await this.launch(index, build)).ask('write', { paceMs })
   }
 
   running(): App[] {

@@ -2,7 +2,6 @@
  * Repeated kill -9 of members with a disk and under load: one of three, two, or all at once. Several ensembles run side by
  * side, as each mostly waits: half of them on LevelDB, half on files. CYCLES=1000 for a long run, SEED for another one.
  */
-import { Bundle } from '../bundle.ts'
 import { type App, Fleet } from '../process/fleet.ts'
 import { Prng } from '../sim/prng.ts'
 
@@ -12,11 +11,10 @@ const ensembles = 4
 /** Between a process's writes: the load leaves room for the others. */
 const paceMs = 15
 
-async function kill(script: string, ensemble: number, count: number): Promise<Fleet> {
+async function kill(ensemble: number, count: number): Promise<Fleet> {
   const random = new Prng(seed, `kills ${ensemble}`)
-  await using fleet = new Fleet(ensemble % 2 === 0 ? 'level' : 'file', 3, script)
-  await fleet.start()
-  await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
+  await using fleet = new Fleet(ensemble % 2 === 0 ? 'level' : 'file')
+  await fleet.start(paceMs)
   for (let cycle = 0; cycle < count; cycle++) {
     await fleet.progress(10)
     const first = random.between(0, 2)
@@ -32,11 +30,8 @@ async function kill(script: string, ensemble: number, count: number): Promise<Fl
 
 describe('durable members under kill -9', () => {
   it(`LG1: lose no acknowledged write in ${cycles} cycles`, async () => {
-    using bundle = await Bundle.of(['test/process/app.ts'])
     const shares = Array.from({ length: ensembles }, (_, index) => Math.floor((cycles + index) / ensembles))
-    const fleets = await Promise.all(
-      shares.map((count, index) => kill(bundle.programOf('test/process/app.ts'), index, count)),
-    )
+    const fleets = await Promise.all(shares.map((count, index) => kill(index, count)))
     const acknowledged = fleets.reduce((sum, fleet) => sum + fleet.acknowledged.size, 0)
     console.log(`      ${acknowledged} acknowledged writes, none lost`)
   }).timeout(1_800_000)

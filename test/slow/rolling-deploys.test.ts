@@ -14,8 +14,7 @@ const seed = Number(process.env['SEED'] ?? 1)
 
 async function withFleet(size: number, run: (fleet: Fleet) => Promise<void>): Promise<void> {
   await using fleet = new Fleet('none', size)
-  await fleet.start()
-  await Promise.all(fleet.running().map((app) => app.ask('write', { paceMs })))
+  await fleet.start(paceMs)
   await fleet.progress(20)
   await run(fleet)
   await fleet.leader()
@@ -33,8 +32,7 @@ describe('a rolling deploy of members in memory', () => {
           await fleet.leader()
           const before = fleet.leaderChanges
           await (fleet.apps[index] as App).end()
-          const back = await fleet.launch(index)
-          await back.ask('write', { paceMs })
+          await fleet.launchWriter(index, paceMs)
           await fleet.progress(10)
           await fleet.leader()
           const changes = fleet.leaderChanges - before
@@ -54,13 +52,11 @@ describe('a rolling deploy of members in memory', () => {
           const kill = async (): Promise<void> => {
             await sleep(random.between(0, 1500))
             await (fleet.apps[victim] as App).kill()
-            const again = await fleet.launch(victim)
-            await again.ask('write', { paceMs })
+            await fleet.launchWriter(victim, paceMs)
           }
           const replace = async (): Promise<void> => {
             await (fleet.apps[index] as App).end()
-            const back = await fleet.launch(index)
-            await back.ask('write', { paceMs })
+            await fleet.launchWriter(index, paceMs)
           }
           await Promise.all(index % 2 === round % 2 ? [kill(), replace()] : [replace()])
           await fleet.progress(10)
