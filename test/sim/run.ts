@@ -13,6 +13,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { optionsOf } from '../command-line.ts'
 import type { Watching } from './core-world.ts'
+import { added, textOfCounts } from './counts.ts'
 import { type Failure, failureOf, tryRun } from './failure.ts'
 import { marks as allMarks, defences } from './marks.ts'
 import { runSchedule, type SeedResult } from './run-seed.ts'
@@ -36,8 +37,8 @@ const regressions = fileURLToPath(new URL('regressions/', import.meta.url))
 const timelineLines = 40
 
 const totals = { seeds: 0, failures: 0, virtualMs: 0, steps: 0, acknowledged: 0 }
-const marks = new Map<string, number>()
-const faults = new Map<string, number>()
+let marks = added([])
+let faults = added([])
 const watching: Watching = {
   without: values.without.split(','),
   ...(values.trace ? { onTrace: (line) => console.log(line) } : {}),
@@ -47,8 +48,8 @@ function add(result: SeedResult): void {
   totals.virtualMs += result.virtualMs
   totals.steps += result.steps
   totals.acknowledged += result.acknowledged
-  for (const [name, times] of result.marks) marks.set(name, (marks.get(name) ?? 0) + times)
-  for (const [name, times] of result.faults) faults.set(name, (faults.get(name) ?? 0) + times)
+  marks = added([marks, result.marks])
+  faults = added([faults, result.faults])
 }
 
 async function runOne(name: string, schedule: Schedule): Promise<void> {
@@ -79,12 +80,6 @@ async function save(name: string, schedule: Schedule, { check }: Failure): Promi
   console.log(`again: npm run sim -- --replay ${file} --trace`)
 }
 
-function printCounts(title: string, counts: ReadonlyMap<string, number>): void {
-  console.log(title)
-  for (const [name, times] of [...counts].sort(([a], [b]) => (a < b ? -1 : 1)))
-    console.log(`${times.toString().padStart(9)} ${name}`)
-}
-
 const first = Number(values.seed ?? values.start)
 const count = values.seed === undefined ? Number(values.seeds) : 1
 const begun = process.cpuUsage()
@@ -107,8 +102,7 @@ console.log(
     `${Math.round(totals.virtualMs / 1000 / cpuS)} simulated seconds per second`,
 )
 if (values.marks) {
-  printCounts('faults', faults)
-  printCounts('marks', marks)
+  console.log(`faults\n${textOfCounts(faults)}\nmarks\n${textOfCounts(marks)}`)
   const missed = Object.keys(allMarks).filter((name) => !marks.has(name))
   // A rare situation may be reached by luck.
   const unknown = [...marks.keys()].filter((name) => !(name in allMarks) && !(name in defences))

@@ -11,6 +11,7 @@
 import { fork } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { optionsOf } from '../command-line.ts'
+import { added, textOfCounts } from '../sim/counts.ts'
 import type { Plan } from './plan.ts'
 import { type Failure, type RunResult, runPlan } from './run-plan.ts'
 import { scenarios } from './scenarios.ts'
@@ -18,19 +19,8 @@ import { shrink } from './shrink.ts'
 import { expectedHits, planOf } from './swarm.ts'
 import { timelineOf } from './timeline.ts'
 
-/** The results of some seeds, as plain values that processes can send. */
-interface Tally {
-  seeds: number
-  failures: number
-  virtualMs: number
-  calls: number
-  entries: number
-  uses: number
-  hits: Record<string, number>
-  marks: Record<string, number>
-  /** The trace hashes, by seed. */
-  hashes: Record<number, string>
-}
+/** By seed, the result of its run, or nothing if it failed. */
+type Results = Map<number, RunResult | undefined>
 
 const values = optionsOf(import.meta.filename, {
   seed: { type: 'string' },
@@ -70,7 +60,7 @@ async function one(plan: Plan): Promise<number> {
   }
   console.log(
     `seed ${plan.seed}: passed, ${(result.virtualMs / 1000).toFixed(1)} s simulated, ${result.calls} operations, ` +
-      `trace ${result.traceHash}\n${counts(Object.fromEntries(result.hits))}`,
+      `trace ${result.traceHash}\n${textOfCounts(result.hits)}`,
   )
   return 0
 }
@@ -78,63 +68,68 @@ async function one(plan: Plan): Promise<number> {
 async function many(): Promise<number> {
   const begun = performance.now()
   const count = Number(values.processes)
-  const tallies =
+  const shares =
     count > 1 ? await Promise.all(Array.from({ length: count }, (_, index) => forked(index))) : [await run(0, 1)]
-  const total = tallies.reduce(add)
+  const results = shares.flatMap((one) => [...one])
+  const passed = results.flatMap(([, result]) => result ?? [])
+  const sum = (of: 'virtualMs' | 'calls' | 'entries' | 'uses'): number => passed.reduce((all, one) => all + one[of], 0)
+  const failures = results.length - passed.length
+  const hits = added(passed.map((one) => one.hits))
   const seconds = (performance.now() - begun) / 1000
-  const hours = total.virtualMs / 3_600_000
   console.log(
-    `${total.seeds} seeds from ${values.start}: ${total.failures} failures, ${hours.toFixed(2)} h simulated, ` +
-      `${total.calls} operations checked, ${total.entries} entries, ${total.uses} uses of fenced resources, ${seconds.toFixed(1)} s in ${count} processes, ` +
-      `${Math.round(total.virtualMs / 1000 / seconds)} simulated seconds per second`,
+    `${results.length} seeds from ${values.start}: ${failures} failures, ${(sum('virtualMs') / 3_600_000).toFixed(2)} h simulated, ` +
+      `${sum('calls')} operations checked, ${sum('entries')} entries, ${sum('uses')} uses of fenced resources, ${seconds.toFixed(1)} s in ${count} processes, ` +
+      `${Math.round(sum('virtualMs') / 1000 / seconds)} simulated seconds per second`,
   )
-  console.log(`fault kinds hit:\n${counts(total.hits)}`)
-  console.log(`marks hit: ${Object.keys(total.marks).length}`)
-  if (values.hashes) console.log(JSON.stringify(total.hashes))
+  console.log(`fault kinds hit:\n${textOfCounts(hits)}`)
+  console.log(`marks hit: ${added(passed.map((one) => one.marks)).size}`)
+  if (values.hashes)
+    console.log(JSON.stringify(Object.fromEntries(results.map(([seed, one]) => [seed, one?.traceHash]))))
   // A few seeds cannot hit everything.
-  const missing =
-    total.seeds < 200 || scenario !== undefined ? [] : expectedHits.filter((kind) => total.hits[kind] === undefined)
+  const missing = results.length < 200 || scenario !== undefined ? [] : expectedHits.filter((kind) => !hits.has(kind))
   if (missing.length > 0) console.log(`never hit: ${missing.join(', ')}`)
-  return total.failures > 0 || missing.length > 0 ? 1 : 0
+  return failures > 0 || missing.length > 0 ? 1 : 0
 }
 
-function forked(index: number): Promise<Tally> {
-  const child = fork(new URL(import.meta.url), [...process.argv.slice(2), '--share', `${index}`])
+function forked(index: number): Promise<Results> {
+  const child = fork(new URL(import.meta.url), [...process.argv.slice(2), '--share', `${index}`], {
+    serialization: 'advanced',
+  })
   return new Promise((resolve, reject) => {
-    let tally: Tally | undefined
+    let results: Results | undefined
     child.on('message', (message) => {
-      tally = message as Tally
+      results = message as Results
     })
-    child.on('exit', (code) =>
-      tally === undefined ? reject(new Error(`process ${index} ended with ${code}`)) : resolve(tally),
+    child.on('close', (code) =>
+      results === undefined ? reject(new Error(`process ${index} ended with ${code}`)) : resolve(results),
     )
   })
 }
 
 async function share(index: number): Promise<void> {
-  const tally = await run(index, Number(values.processes))
-  process.send?.(tally)
-  process.disconnect?.()
+  const results = await run(index, Number(values.processes))
+  process.send?.(results, () => process.disconnect())
 }
 
-async function run(index: number, processes: number): Promise<Tally> {
-  const tally = emptyTally()
+async function run(index: number, processes: number): Promise<Results> {
+  const results: Results = new Map()
+  let failures = 0
   const first = Number(values.start)
   for (let seed = first + index; seed < first + Number(values.seeds); seed += processes) {
     const plan = plans(seed)
     const result = await runPlan(plan)
-    tally.seeds += 1
-    if ('violation' in result) await report(plan, result, tally)
-    else note(tally, seed, result)
+    results.set(seed, 'violation' in result ? undefined : result)
+    if (!('violation' in result)) continue
+    failures += 1
+    await report(plan, result, failures === 1)
   }
-  return tally
+  return results
 }
 
-async function report(plan: Plan, { violation, recorder }: Failure, tally: Tally): Promise<void> {
-  tally.failures += 1
+async function report(plan: Plan, { violation, recorder }: Failure, isFirst: boolean): Promise<void> {
   console.log(`seed ${plan.seed}: ${violation.message}`)
   const runs = Number(values.shrink)
-  if (tally.failures > 1 || runs === 0) return
+  if (!isFirst || runs === 0) return
   const small = await shrink(plan, violation.check, runs)
   const file = `world-${plan.seed}.json`
   writeFileSync(file, `${JSON.stringify(small)}\n`)
@@ -143,42 +138,4 @@ async function report(plan: Plan, { violation, recorder }: Failure, tally: Tally
   const shown = 'violation' in again ? again : { violation, recorder }
   console.log(`shrunk to ${small.faults.length} faults and ${operations} operations: npm run world -- --replay ${file}`)
   console.log(timelineOf(shown.recorder, shown.violation.order))
-}
-
-function note(tally: Tally, seed: number, result: RunResult): void {
-  tally.virtualMs += result.virtualMs
-  tally.calls += result.calls
-  tally.entries += result.entries
-  tally.uses += result.uses
-  tally.hashes[seed] = result.traceHash
-  for (const [kind, count] of result.hits) tally.hits[kind] = (tally.hits[kind] ?? 0) + count
-  for (const [mark, count] of result.marks) tally.marks[mark] = (tally.marks[mark] ?? 0) + count
-}
-
-function emptyTally(): Tally {
-  return { seeds: 0, failures: 0, virtualMs: 0, calls: 0, entries: 0, uses: 0, hits: {}, marks: {}, hashes: {} }
-}
-
-function add(a: Tally, b: Tally): Tally {
-  return {
-    seeds: a.seeds + b.seeds,
-    failures: a.failures + b.failures,
-    virtualMs: a.virtualMs + b.virtualMs,
-    calls: a.calls + b.calls,
-    entries: a.entries + b.entries,
-    uses: a.uses + b.uses,
-    hits: sum(a.hits, b.hits),
-    marks: sum(a.marks, b.marks),
-    hashes: { ...a.hashes, ...b.hashes },
-  }
-}
-
-function sum(a: Readonly<Record<string, number>>, b: Readonly<Record<string, number>>): Record<string, number> {
-  const keys = [...new Set([...Object.keys(a), ...Object.keys(b)])]
-  return Object.fromEntries(keys.map((key) => [key, (a[key] ?? 0) + (b[key] ?? 0)]))
-}
-
-function counts(of: Readonly<Record<string, number>>): string {
-  const lines = Object.entries(of).sort(([a], [b]) => (a < b ? -1 : 1))
-  return lines.map(([name, count]) => `${`${count}`.padStart(8)} ${name}`).join('\n')
 }

@@ -1,0 +1,13 @@
+/** How often each fault or situation came about, for the commands of both seeded worlds. */
+type Counts = ReadonlyMap<string, number>
+
+export function added(all: readonly Counts[]): Counts {
+  const total = new Map<string, number>()
+  for (const counts of all) for (const [name, times] of counts) total.set(name, (total.get(name) ?? 0) + times)
+  return total
+}
+
+export function textOfCounts(counts: Counts): string {
+  const sorted = [...counts].sort(([a], [b]) => (a < b ? -1 : 1))
+  return sorted.map(([name, times]) => `${`${times}`.padStart(9)} ${name}`).join('\n')
+}
