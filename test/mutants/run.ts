@@ -83,13 +83,6 @@ async function eachOf<T>(items: readonly T[], work: (bench: Bench, item: T) => P
   await Promise.all(range(1, Number(values.jobs)).map(loop))
 }
 
-/** Where the seeds of a mutant run. */
-const placeOf = ({ in: where, scenario, needs }: Mutant): Pick<Mutant, 'in' | 'scenario' | 'needs'> => ({
-  ...(where === undefined ? {} : { in: where }),
-  ...(scenario === undefined ? {} : { scenario }),
-  ...(needs === undefined ? {} : { needs }),
-})
-
 interface Place {
   /** A mutant that runs there. */
   readonly mutant: Mutant
@@ -102,7 +95,8 @@ async function tryMutant(bench: Bench, mutant: Mutant): Promise<void> {
   const folder = copies.make(mutant)
   const seeds = seedsOf(mutant)
   const kills = values.replay ? 1 : killsWanted
-  const outcome = await bench.run({ id: mutant.id, folder, seeds, kills, ...placeOf(mutant) })
+  const { id, in: where, scenario, needs } = mutant
+  const outcome = await bench.run({ id, folder, seeds, kills, in: where, scenario, needs })
   const [first] = outcome.kills
   const name = `${mutant.id.padEnd(5)} ${mutant.title}`
   if (first === undefined) {
@@ -158,7 +152,7 @@ function recordedPlaces(): Place[] {
 
 async function trySourcesAsTheyAre(bench: Bench, { mutant, seeds }: Place): Promise<void> {
   const none: Mutant = { id: 'none', title: 'the sources as they are', edits: [] }
-  const job = { ...placeOf(mutant), id: none.id, folder: copies.make(none), seeds: [...seeds], needs: undefined }
+  const job = { in: mutant.in, scenario: mutant.scenario, id: none.id, folder: copies.make(none), seeds: [...seeds] }
   report(none, await bench.run({ ...job, kills: 1 }))
 }
 

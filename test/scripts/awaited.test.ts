@@ -1,14 +1,13 @@
 /** A learner that needs a snapshot waits while its leader reads the state for itself, and the reader is told. */
 import assert from 'node:assert/strict'
 import { digestOfState } from '../core/tree/state.ts'
-import { perform } from './commands.ts'
-import { ScriptWorld } from './world.ts'
+import { perform, withSession } from './commands.ts'
 
 describe('a snapshot for a learner', () => {
   it('waits until a checkpoint releases the state, which is told that it is awaited', () => {
-    const world = new ScriptWorld()
+    const world = withSession('tail 2')
     const run = (...commands: string[]): void => perform(world, ...commands)
-    run('tail 2', 'found a b c', 'settle', 'session a 1', 'settle', 'unlink b c', 'unlink a b')
+    run('unlink b c', 'unlink a b')
     for (const path of ['/w', '/x', '/y', '/z']) run(`create a 1 ${path}`, 'settle')
     const { state: leading } = world.peer('c')
     const learning = () => world.peer('b').state

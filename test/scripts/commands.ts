@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { sessionIdFrom } from '../../lib/core/tree/session-id.ts'
 import type { WatchKind } from '../../lib/core/tree/watch-table.ts'
 import { formatZxid } from '../../lib/core/zab/zxid.ts'
-import type { ScriptWorld } from './world.ts'
+import { ScriptWorld } from './world.ts'
 
 type Command = (world: ScriptWorld, ...words: string[]) => void
 
@@ -102,6 +102,13 @@ export const commands: Readonly<Record<string, Command>> = {
 
 export function perform(world: ScriptWorld, ...lines: readonly string[]): void {
   for (const line of lines) performLine(world, line)
+}
+
+/** The founders a, b and c, started after the command `setting`, with session 1 at a. */
+export function withSession(setting: string): ScriptWorld {
+  const world = new ScriptWorld()
+  perform(world, setting, 'found a b c', 'settle', 'session a 1', 'settle')
+  return world
 }
 
 function performLine(world: ScriptWorld, line: string): void {

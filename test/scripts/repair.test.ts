@@ -1,16 +1,15 @@
 /** A diverged follower that has concluded more than its leader has delivered never goes back behind that. */
 import assert from 'node:assert/strict'
-import { perform } from './commands.ts'
-import { ScriptWorld } from './world.ts'
+import { perform, withSession } from './commands.ts'
 
 describe('a repair', () => {
   it('waits for a leader that lags behind whom it repairs, also after their link broke', () => {
-    const world = new ScriptWorld()
+    const world = withSession('slice 1')
     const run = (...commands: string[]): void => perform(world, ...commands)
     const drain = (from: string, to: string): void => {
       while (world.deliver(from, to));
     }
-    run('slice 1', 'found a b c', 'settle', 'session a 1', 'settle', 'diverge a /y', 'create a 1 /x', 'settle')
+    run('diverge a /y', 'create a 1 /x', 'settle')
     const { zab: a } = world.peer('a')
     const { zab: c } = world.peer('c')
     // Both answer a ping with their state; a's answer stays on its way.

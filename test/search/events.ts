@@ -147,6 +147,14 @@ export class Events {
   #faults(state: WorldState, cost: number): readonly Event[] {
     const { members, links, budget, cutOff } = state
     const events: Event[] = []
+    const add = (name: string, after: Parameters<Draft['freeze']>[0], perform: (draft: Draft) => void): void => {
+      const happen = (): WorldState => {
+        const draft = new Draft(this.#ground, state)
+        perform(draft)
+        return draft.freeze(after)
+      }
+      events.push({ name, cost, happen })
+    }
     const isInFlight = (index: number): boolean =>
       this.#pairs.some(([a, b], pair) => {
         if (a !== index && b !== index) return false
@@ -158,42 +166,22 @@ export class Events {
       for (let kept = 0; kept <= jobs.length; kept += 1) {
         for (const isDrained of isInFlight(index) ? [false, true] : [false]) {
           const name = `crash ${letters[index]}, of ${jobs.length} writes ${kept} kept${isDrained ? ', all arrives' : ''}`
-          events.push({
-            name,
-            cost,
-            happen: () => {
-              const draft = new Draft(this.#ground, state)
-              draft.crash(index, kept, isDrained)
-              return draft.freeze({ budget: next })
-            },
-          })
+          add(name, { budget: next }, (draft) => draft.crash(index, kept, isDrained))
         }
       }
     }
     for (const [index, { process }] of members.entries()) {
       if (budget.timeouts === 0 || process === undefined) continue
-      events.push({
-        name: `the patience of ${letters[index]} ends`,
-        cost,
-        happen: () => {
-          const draft = new Draft(this.#ground, state)
-          endPatience(draft, state, index)
-          return draft.freeze({ budget: { ...budget, timeouts: budget.timeouts - 1 } })
-        },
-      })
+      const next = { ...budget, timeouts: budget.timeouts - 1 }
+      add(`the patience of ${letters[index]} ends`, { budget: next }, (draft) => endPatience(draft, state, index))
     }
     if (budget.partitions === 0 || cutOff !== undefined) return events
     for (const index of members.keys()) {
       if (members.length === 2 && index > 0) break
       for (const isDrained of isInFlight(index) ? [false, true] : [false]) {
-        events.push({
-          name: `cut off ${letters[index]}${isDrained ? ', all arrives' : ''}`,
-          cost,
-          happen: () => {
-            const draft = new Draft(this.#ground, state)
-            for (const other of members.keys()) if (other !== index) draft.closeLink(index, other, isDrained)
-            return draft.freeze({ cutOff: index, budget: { ...budget, partitions: budget.partitions - 1 } })
-          },
+        const after = { cutOff: index, budget: { ...budget, partitions: budget.partitions - 1 } }
+        add(`cut off ${letters[index]}${isDrained ? ', all arrives' : ''}`, after, (draft) => {
+          for (const other of members.keys()) if (other !== index) draft.closeLink(index, other, isDrained)
         })
       }
     }

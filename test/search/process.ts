@@ -98,8 +98,6 @@ export class Processes {
   readonly #byText = new Map<string, ProcessState>()
   readonly messages: Pool<Message> = new Pool<Message>()
   readonly batches: Pool<Batch> = new Pool<Batch>()
-  /** Steps of the core, replays included. */
-  steps = 0
 
   constructor(options: ZabOptions) {
     this.#options = options
@@ -146,7 +144,6 @@ export class Processes {
   }
 
   #feed(live: LivePeer, stimulus: Stimulus): readonly Output[] {
-    this.steps += 1
     return this.#step(live, stimulus).map(stored)
   }
 

@@ -30,7 +30,7 @@ describe('a crash at a storage boundary', () => {
     const { snapshot: restoration } = await tell()
     const whole = await tell({ restoration })
     assert.ok(whole.marks.has('founding.restored'))
-    const crashes = crashesOf(whole, 0, 60)
+    const crashes = crashesOf(whole, 60)
     for (let index = 0; index < crashes.length; index += 25) await tell({ restoration, crash: crashes[index] })
   }).timeout(60_000)
 })

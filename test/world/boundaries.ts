@@ -62,11 +62,10 @@ export async function tell(how: How = {}): Promise<Telling> {
   return telling
 }
 
-/** Every distinct crash at the boundaries between `from` and `to`. */
-export function crashesOf({ boundaries }: Telling, from = 0, to: number = boundaries.length): Crash[] {
+/** Every distinct crash at the boundaries before `to`. */
+export function crashesOf({ boundaries }: Telling, to: number = boundaries.length): Crash[] {
   const crashes: Crash[] = []
   boundaries.slice(0, to).forEach(({ step, isEarly }, boundary) => {
-    if (boundary < from) return
     for (const whom of ['one', 'all'] as const) {
       // The writer loses only this batch; the others' losses are tested at their own boundaries.
       if (step !== 'written' || whom === 'one') crashes.push({ boundary, whom, left: 'nothing' })

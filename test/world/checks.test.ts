@@ -62,21 +62,9 @@ class Story {
     return call
   }
 
-  watch(
-    call: Call,
-    ...events: { type: 'created' | 'changed' | 'deleted' | 'children'; path: string; zxid: bigint }[]
-  ): void {
-    const fired = events.map((event) => ({ order: this.#next(), event: event as never }))
-    this.history.watches.push({ id: this.history.watches.length, call: call.id, events: fired })
-  }
-
   end(): History {
     for (const life of ['a 1', 'b 1']) this.history.finals.push(this.#final(life))
     return this.history
-  }
-
-  get zxid(): bigint {
-    return this.#zxid
   }
 
   #final(life: string): Final {

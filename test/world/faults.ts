@@ -25,7 +25,6 @@ export interface Chaos {
   readonly syncMs: number
   /** The session that a client uses now. */
   sessionOf(client: number): bigint | undefined
-  onJoined(machine: Machine): void
 }
 
 export class Faults {
@@ -100,9 +99,7 @@ export class Faults {
     }
     starting.then(
       (coord) => {
-        if (machine.process !== process) return
-        this.#watch(machine, coord, again)
-        this.#chaos.onJoined(machine)
+        if (machine.process === process) this.#watch(machine, coord, again)
       },
       (error: Error) => again(error.message),
     )

@@ -122,7 +122,6 @@ class Run {
       founders: founders.map(({ address }) => address),
       syncMs,
       sessionOf: (client) => this.#clients[client % this.#clients.length]?.sessionId,
-      onJoined: () => {},
     })
   }
 

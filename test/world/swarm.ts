@@ -26,6 +26,14 @@ const chaosMs = 60_000
 
 type Draw = (random: Random, machines: number) => Omit<Fault, 'at' | 'kind'>
 
+const drawPause =
+  (meanMs: number): Draw =>
+  (random, n) => ({
+    machine: oneOf(random, n),
+    first: random.pick(['timer', 'input'] as const),
+    forMs: length(random, meanMs),
+  })
+
 /** Length and strength of each kind of fault, and its mean interval in milliseconds. */
 const kinds: { readonly [K in FaultKind]: { readonly everyMs: number; readonly draw: Draw } } = {
   isolate: { everyMs: 15_000, draw: (random, n) => ({ machine: oneOf(random, n), forMs: length(random, 8_000) }) },
@@ -68,22 +76,8 @@ const kinds: { readonly [K in FaultKind]: { readonly everyMs: number; readonly d
     everyMs: 25_000,
     draw: (random) => ({ kept: random.between(0, 1), forMs: length(random, 3_000) }),
   },
-  pause: {
-    everyMs: 8_000,
-    draw: (random, n) => ({
-      machine: oneOf(random, n),
-      first: random.pick(['timer', 'input'] as const),
-      forMs: length(random, 4_000),
-    }),
-  },
-  suspend: {
-    everyMs: 12_000,
-    draw: (random, n) => ({
-      machine: oneOf(random, n),
-      first: random.pick(['timer', 'input'] as const),
-      forMs: length(random, 6_000),
-    }),
-  },
+  pause: { everyMs: 8_000, draw: drawPause(4_000) },
+  suspend: { everyMs: 12_000, draw: drawPause(6_000) },
   'clean-up': {
     everyMs: 6_000,
     draw: (random, n) => ({ machine: oneOf(random, n), what: random.pick(['place', 'place', 'folder'] as const) }),

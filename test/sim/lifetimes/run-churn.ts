@@ -8,7 +8,7 @@ import { isQuorum } from '../../../lib/core/zab/quorum.ts'
 import { Violation } from '../invariants/invariant.ts'
 import { Prng } from '../prng.ts'
 import type { LifetimesMember, StartSpec } from './lifetimes-member.ts'
-import { isServing, type LifetimesResult, resultOf, specsOf } from './run-lifetimes.ts'
+import { cutAnyLink, isServing, type LifetimesResult, resultOf, specsOf } from './run-lifetimes.ts'
 import { LifetimesWorld } from './world.ts'
 
 const limitMs = 60_000
@@ -61,7 +61,7 @@ export function runChurn(seed: number, onTrace?: (line: string) => void): Lifeti
   world.runFor(1000)
   demand(world, () => isServing(founders), 'those who stay serve on')
   checkEnd(world, founders)
-  return resultOf(seed, world, true)
+  return resultOf(world, true)
 }
 
 /** Stops a member once it has left the ensemble, or after a time limit if that is safe. Until then it is restarted. */
@@ -107,20 +107,7 @@ function churn(
     if (forgets) member.wipe()
     world.at(world.now + random.real(1, random.pick([50, 2000])), () => restart(member))
   })
-  every(random.pick([400, 2000]), () => {
-    const [a, b] = random.shuffled(world.members)
-    if (a === undefined || b === undefined) return
-    const ways = random.chance(0.4)
-      ? ([[a, b]] as const)
-      : ([
-          [a, b],
-          [b, a],
-        ] as const)
-    for (const [from, to] of ways) world.network.block(from, to)
-    world.at(world.now + random.exponential(800), () => {
-      for (const [from, to] of ways) world.network.unblock(from, to)
-    })
-  })
+  every(random.pick([400, 2000]), () => cutAnyLink(world, random, 800))
   every(100, () => random.pick(world.members).openSession())
   every(2500, () => random.pick(world.members).ask({ kind: 'transfer', name: undefined }))
   world.runFor(untilMs)

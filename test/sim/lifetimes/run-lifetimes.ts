@@ -8,15 +8,11 @@ import type { LifetimesMember, StartSpec } from './lifetimes-member.ts'
 import { LifetimesWorld } from './world.ts'
 
 export interface LifetimesResult {
-  readonly seed: number
-  readonly virtualMs: number
-  readonly steps: number
   /** How many ensembles were alive, in succession. */
   readonly ensembles: number
   readonly acknowledged: number
   /** Whether one ensemble serves all in the end; if not, each member says why. */
   readonly isServing: boolean
-  readonly marks: ReadonlyMap<string, number>
 }
 
 const letters = 'abcdefghij'
@@ -68,20 +64,7 @@ export function runFounding(seed: number, onTrace?: (line: string) => void): Lif
     if (random.chance(0.4)) member.wipe()
     world.at(world.now + random.real(1, random.pick([20, 1000])), () => member.start(startOf(member)))
   })
-  every(random.pick([200, 1000]), () => {
-    const [a, b] = random.shuffled(world.members)
-    if (a === undefined || b === undefined) return
-    const ways: [LifetimesMember, LifetimesMember][] = random.chance(0.4)
-      ? [[a, b]]
-      : [
-          [a, b],
-          [b, a],
-        ]
-    for (const [from, to] of ways) world.network.block(from, to)
-    world.at(world.now + random.exponential(1000), () => {
-      for (const [from, to] of ways) world.network.unblock(from, to)
-    })
-  })
+  every(random.pick([200, 1000]), () => cutAnyLink(world, random, 1000))
   every(300, () => random.pick(world.members).openSession())
   // An operator gives seats to joiners, and takes them from founders.
   if (random.chance(0.5)) {
@@ -103,11 +86,22 @@ export function runFounding(seed: number, onTrace?: (line: string) => void): Lif
     })
   }
   world.runFor(chaosMs)
-  return settle(seed, world, startOf)
+  return settle(world, startOf)
+}
+
+/** Cuts two members off from each other for a while, in one direction or in both. */
+export function cutAnyLink(world: LifetimesWorld, random: Prng, meanMs: number): void {
+  const [a, b] = random.shuffled(world.members)
+  if (a === undefined || b === undefined) return
+  const ways = [[a, b] as const, [b, a] as const].slice(0, random.chance(0.4) ? 1 : 2)
+  for (const [from, to] of ways) world.network.block(from, to)
+  world.after(random.exponential(meanMs), () => {
+    for (const [from, to] of ways) world.network.unblock(from, to)
+  })
 }
 
 /** Ends the faults and starts all members. */
-function settle(seed: number, world: LifetimesWorld, startOf: (member: LifetimesMember) => StartSpec): LifetimesResult {
+function settle(world: LifetimesWorld, startOf: (member: LifetimesMember) => StartSpec): LifetimesResult {
   world.network.heal()
   const everybody = world.members.map(({ spec }) => spec.address)
   for (const member of world.members) {
@@ -131,7 +125,7 @@ function settle(seed: number, world: LifetimesWorld, startOf: (member: Lifetimes
   world.runFor(2000)
   world.runFor(settleMs, isAtRest)
   checkEnd(world)
-  return resultOf(seed, world, isAtRest())
+  return resultOf(world, isAtRest())
 }
 
 /** Whether one leader serves all members, and they have applied the same. */
@@ -141,10 +135,8 @@ export function isServing(members: readonly LifetimesMember[]): boolean {
   return leaders.size === 1 && ends.size === 1 && !leaders.has(false)
 }
 
-export function resultOf(seed: number, world: LifetimesWorld, served: boolean): LifetimesResult {
-  const { alive, acknowledged, steps, marks, now } = world
-  const counts = { ensembles: alive.length, acknowledged: acknowledged.length }
-  return { seed, virtualMs: now, steps, ...counts, isServing: served, marks }
+export function resultOf({ alive, acknowledged }: LifetimesWorld, served: boolean): LifetimesResult {
+  return { ensembles: alive.length, acknowledged: acknowledged.length, isServing: served }
 }
 
 function checkEnd(world: LifetimesWorld): void {
