@@ -1,10 +1,7 @@
 /** A shared member in an ensemble: to the others, it restarts when another process hosts it. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { connect } from '../../adapters/clients/client.ts'
 import { serveClients } from '../../adapters/clients/index.ts'
 import { serveOperatorPage } from '../../adapters/operator/index.ts'
@@ -12,11 +9,11 @@ import { serveZooKeeper } from '../../adapters/zookeeper/index.ts'
 import { type Coord, type JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import { kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
+import { folderFor } from '../temp-folder.ts'
 import { sessionTimeoutMs, started } from './sharer.ts'
 
 describe('a shared member of a larger ensemble', function () {
   this.timeout(120_000)
-  let folder = ''
   let share = ''
   let listen = { port: 0 }
   const coords: Coord[] = []
@@ -30,17 +27,13 @@ describe('a shared member of a larger ensemble', function () {
   before(function () {
     if (process.platform !== 'linux') this.skip()
   })
+  afterEach(() => Promise.all(coords.splice(0).map((coord) => coord.close())))
+  const folder = folderFor('each')
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'embedded-coord-share-'))
-    share = join(folder, 'coord')
+    share = folder.at('coord')
     const [port = 0] = await freePorts(1)
     listen = { port }
-  })
-
-  afterEach(async () => {
-    await Promise.all(coords.splice(0).map((coord) => coord.close()))
-    rmSync(folder, { recursive: true })
   })
 
   it('restarts under its name and address when its host is killed, and no process loses its lock', async () => {

@@ -1,8 +1,7 @@
 /** Processes that share a member. test/slow/shared-member.test.ts covers the ways to lose its host. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
@@ -15,11 +14,11 @@ import type { NodeView } from '../../lib/operator/index.ts'
 import { sampleOf, scrape } from '../adapters/metrics/scrape.ts'
 import { runCli } from '../adapters/run-cli.ts'
 import { kill } from '../children.ts'
+import { folderFor } from '../temp-folder.ts'
 import { sessionTimeoutMs, started } from './sharer.ts'
 
 describe('processes that share a member', function () {
   this.timeout(120_000)
-  let folder = ''
   let share = ''
   const coords: Coord[] = []
 
@@ -29,14 +28,11 @@ describe('processes that share a member', function () {
     return coord
   }
 
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'embedded-coord-share-'))
-    share = join(folder, 'coord')
-  })
+  afterEach(() => Promise.all(coords.splice(0).map((coord) => coord.close())))
+  const folder = folderFor('each')
 
-  afterEach(async () => {
-    await Promise.all(coords.splice(0).map((coord) => coord.close()))
-    rmSync(folder, { recursive: true })
+  beforeEach(() => {
+    share = folder.at('coord')
   })
 
   it('go on with their locks and data when the host is killed, whose own lock is free at once', async () => {
@@ -141,7 +137,7 @@ describe('processes that share a member', function () {
     // Such as /tmp, where old files are deleted.
     chmodSync(share, 0o1777)
     await assert.rejects(joined(), { code: 'COORD_STORE_FAILED', message: /such as '\/var\/lib\/orders\/coord'$/ })
-    share = join(folder, 'none', 'coord')
+    share = folder.at('none', 'coord')
     await assert.rejects(joined(), { code: 'COORD_STORE_FAILED', message: /its parent does not exist; create \/.*/ })
     share = '/proc/self/task'
     await assert.rejects(joined(), { code: 'COORD_STORE_FAILED', message: /it is on proc/ })
@@ -222,7 +218,7 @@ describe('processes that share a member', function () {
     assert.match(await cli('lock', '/other', '--', process.execPath, '--version'), /^0 $/)
     assert.match(await cli('free', '/lock'), /^0 /)
     assert.equal(lock.held, false)
-    const files = ['one', 'two'].map((name) => join(folder, name))
+    const files = ['one', 'two'].map((name) => folder.at(name))
     const [byHost, byGuest] = [await host.exportSnapshot(files[0] ?? ''), await guest.exportSnapshot(files[1] ?? '')]
     assert.equal(byGuest.nodes, byHost.nodes)
     assert.deepEqual(await verifySnapshot(files[1] ?? ''), byGuest)

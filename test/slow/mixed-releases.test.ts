@@ -1,15 +1,12 @@
 /** Processes of an earlier release and of this one work together, as they do during a deploy. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { run } from '../../adapters/cli/run.ts'
 import { connect } from '../../adapters/clients/client.ts'
 import { serveClients } from '../../adapters/clients/index.ts'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { type Coord, joinEnsemble } from '../../lib/index.ts'
 import type { Worker } from '../../lib/recipes/index.ts'
+import { runCli } from '../adapters/run-cli.ts'
 import { freePorts } from '../free-ports.ts'
 import {
   type Output,
@@ -20,39 +17,28 @@ import {
   runReleased,
 } from '../released/build.ts'
 import { exchangesOf } from '../released/exchanges.ts'
-import { founders, until, World } from '../sockets/fixture.ts'
+import { founders, until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
 
 type Command = (words: readonly string[], environment: NodeJS.ProcessEnv) => Promise<Output>
 
 const current: ReleaseWithClients = { FileStorage, joinEnsemble, connect, serveClients }
 
-const runCurrent: Command = async (words, environment) => {
-  const texts = { out: '', error: '' }
-  const streams = { out: (text: string) => (texts.out += text), error: (text: string) => (texts.error += text) }
-  return { code: await run(words, environment, streams), ...texts }
-}
-
-/** Members of the given releases, which found an ensemble. */
-async function ensembleOf(
-  releases: readonly Release[],
-): Promise<AsyncDisposable & { readonly coords: Coord<unknown>[] }> {
-  const options = founders(await freePorts(releases.length))
-  const coords = await Promise.all(
-    releases.map(({ joinEnsemble }, index) => joinEnsemble({ ...options[index], valueEncoding: 'json' })),
-  )
-  return { coords, [Symbol.asyncDispose]: async () => void (await Promise.all(coords.map((coord) => coord.close()))) }
-}
+const runCurrent: Command = (words, environment) => runCli(words, environment, false)
 
 const timeoutMs = 120_000
 const last = 'd6cd491b'
 
 it('members of the last release and of this one are one ensemble, whoever leads', async () => {
-  await using ensemble = await ensembleOf([await released(last), current])
-  const [old, fresh] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
+  const [first, second] = founders(await freePorts(2))
+  const earlier = await released(last)
+  const joining = earlier.joinEnsemble({ ...first, valueEncoding: 'json' })
+  await using fresh = await joinEnsemble({ ...second, valueEncoding: 'json' })
+  await using old = await joining
   for (const leader of [old, fresh]) {
     const { name } = leader.member
     if (fresh.member.leader?.name !== name) await fresh.transferLeadership(name)
-    await until(`${name} leads`, () => ensemble.coords.every(({ member }) => member.leader?.name === name))
+    await until(`${name} leads`, () => [old, fresh].every(({ member }) => member.leader?.name === name))
     for (const exchange of exchangesOf(last)) {
       const other = leader === old ? fresh : old
       await exchange(leader.namespace(`/${name}`), other.namespace(`/${name}`))
@@ -91,8 +77,8 @@ describe('processes of the last release and of this one', () => {
     it(`${guest} joins the shared member that ${member} hosts, and hosts it next`, async function () {
       if (process.platform !== 'linux') this.skip()
       const [hosting, joining] = isEarlier ? [current, earlier] : [earlier, current]
-      const folder = mkdtempSync(join(tmpdir(), 'embedded-coord-shared-'))
-      const options = { share: join(folder, 'coord'), valueEncoding: 'json' } as const
+      using folder = new TempFolder()
+      const options = { share: folder.at('coord'), valueEncoding: 'json' } as const
       // A store of its own would be at a level that earlier releases do not know.
       const founder = isEarlier ? await earlier.joinEnsemble(options) : undefined
       const host = await hosting.joinEnsemble(options)
@@ -111,9 +97,6 @@ describe('processes of the last release and of this one', () => {
       assert.equal((await third.getData('/written-19')).data, 19)
       for (const command of [runCurrent, runEarlier])
         assert.match((await command(['who', '--share', options.share], {})).out, /\/locks\/kept/)
-      await third.close()
-      await next.close()
-      rmSync(folder, { recursive: true })
     }).timeout(timeoutMs)
 
     it(`commands of ${guest} ask and change a member of ${member}`, async () => {
@@ -141,10 +124,10 @@ describe('processes of the last release and of this one', () => {
 it('50,000 stored jobs are done while their ensemble is upgraded member by member, none twice at a time', async () => {
   const count = 50_000
   const earlier = await releasedWithClients(last)
-  await using world = new World()
-  const [folder, options] = [world.folder(), founders(await freePorts(3))]
+  using folder = new TempFolder()
+  const options = founders(await freePorts(3))
   const start = ({ joinEnsemble, FileStorage }: Release, index: number): Promise<Coord<unknown>> => {
-    const storage = new FileStorage(join(folder, `${index}`))
+    const storage = new FileStorage(folder.at(`${index}`))
     return joinEnsemble({ ...options[index], storage, valueEncoding: 'json', requestTimeoutMs: timeoutMs })
   }
   const [running, done, doubled] = [new Set<unknown>(), new Set<unknown>(), new Set<unknown>()]

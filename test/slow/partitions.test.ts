@@ -144,31 +144,21 @@ describe(`a one-way partition on real sockets, ${rounds} rounds`, () => {
 type CallRow = readonly [kind: 'write' | 'read', begun: number, ended: number, mzxid: bigint]
 
 describe('the history of a register', () => {
-  const note = (history: RegisterHistory, ...[kind, begun, ended, mzxid]: CallRow): void =>
-    void history.calls.push({ kind, by: 'a', value: `${mzxid}`, begun, ended, mzxid, version: Number(mzxid) })
+  function check(...rows: readonly CallRow[]): void {
+    const history = new RegisterHistory()
+    for (const [kind, begun, ended, mzxid] of rows)
+      history.calls.push({ kind, by: 'a', value: `${mzxid}`, begun, ended, mzxid, version: Number(mzxid) })
+    history.check()
+  }
 
   it('notices an epoch with two leaders, a write that is there twice, and answers that are too old', () => {
     const leaders = new RegisterHistory()
     leaders.noteLeader(1, 'a')
     assert.throws(() => leaders.noteLeader(1, 'b'), /led by a and by b/)
-    const wrong: readonly (readonly [
-      RegExp,
-      ...(Parameters<typeof note> extends [unknown, ...infer R] ? R[] : never),
-    ])[] = [
-      [/both at 5/, ['write', 0, 1, 5n], ['write', 2, 3, 5n]],
-      [/had ended/, ['write', 0, 1, 5n], ['write', 2, 3, 4n]],
-      [/had ended/, ['write', 0, 1, 5n], ['read', 2, 3, 4n]],
-      [/had ended/, ['read', 0, 1, 5n], ['read', 2, 3, 4n]],
-    ]
-    for (const [text, ...calls] of wrong) {
-      const history = new RegisterHistory()
-      for (const call of calls) note(history, ...call)
-      assert.throws(() => history.check(), text)
-    }
-    const sound = new RegisterHistory()
-    note(sound, 'write', 0, 4, 5n)
-    note(sound, 'read', 2, 3, 4n)
-    note(sound, 'read', 3, 5, 5n)
-    sound.check()
+    assert.throws(() => check(['write', 0, 1, 5n], ['write', 2, 3, 5n]), /both at 5/)
+    assert.throws(() => check(['write', 0, 1, 5n], ['write', 2, 3, 4n]), /had ended/)
+    assert.throws(() => check(['write', 0, 1, 5n], ['read', 2, 3, 4n]), /had ended/)
+    assert.throws(() => check(['read', 0, 1, 5n], ['read', 2, 3, 4n]), /had ended/)
+    check(['write', 0, 4, 5n], ['read', 2, 3, 4n], ['read', 3, 5, 5n])
   })
 })

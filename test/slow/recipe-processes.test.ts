@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../bundle.ts'
-import { stop } from '../children.ts'
+import { Children } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Contending, Term } from '../process/contender.ts'
 
@@ -18,8 +18,9 @@ describe('eight processes that contend for a lock', () => {
     const terms: Term[] = []
     const failures: string[] = []
     let staying = false
+    await using all = new Children()
     const children = names.map((name, index): ChildProcess => {
-      const child = fork(script, { execArgv: [] })
+      const child = all.add(fork(script, { execArgv: [] }))
       child.on('message', (message: { term?: Term; failed?: string; staying?: string }) => {
         if (message.term !== undefined) terms.push(message.term)
         if (message.failed !== undefined) failures.push(message.failed)
@@ -39,20 +40,16 @@ describe('eight processes that contend for a lock', () => {
         await sleep(20)
       }
     }
-    try {
-      await until(() => staying)
-      children[6]?.kill('SIGSTOP')
-      const before = terms.length
-      await until(() => terms.slice(before).filter(({ name }) => name !== stopped).length >= 8)
-      children[6]?.kill('SIGCONT')
-      const third = (of: string): Term | undefined => terms.find(({ name, third }) => third && name === of)
-      await until(() => third(stopped) !== undefined && third(hung) !== undefined)
-      await until(() => names.every((name) => terms.filter((term) => term.name === name).length >= 4))
-      assert.equal(third(stopped)?.lost, true)
-      assert.equal(third(hung)?.lost, true)
-    } finally {
-      await Promise.all(children.map((child) => stop(child)))
-    }
+    await until(() => staying)
+    children[6]?.kill('SIGSTOP')
+    const before = terms.length
+    await until(() => terms.slice(before).filter(({ name }) => name !== stopped).length >= 8)
+    children[6]?.kill('SIGCONT')
+    const third = (of: string): Term | undefined => terms.find(({ name, third }) => third && name === of)
+    await until(() => third(stopped) !== undefined && third(hung) !== undefined)
+    await until(() => names.every((name) => terms.filter((term) => term.name === name).length >= 4))
+    assert.equal(third(stopped)?.lost, true)
+    assert.equal(third(hung)?.lost, true)
     terms.sort((one, other) => one.from - other.from)
     for (const [index, term] of terms.entries()) {
       const last = terms[index - 1]

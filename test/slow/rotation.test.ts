@@ -3,30 +3,33 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { renameSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { connect } from 'node:tls'
 import type { TlsOptions } from '../../adapters/transport-websocket/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
 import { memberTls, renewedTls } from '../adapters/certificates.ts'
-import { Bundle } from '../bundle.ts'
+import { built } from '../bundle.ts'
+import { Children } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { RotatingOptions, RotatingResult, RotatingStatus } from '../process/rotating-member.ts'
-import { until, World } from '../sockets/fixture.ts'
+import { until } from '../sockets/fixture.ts'
+import { TempFolder } from '../temp-folder.ts'
+
+const script = await built('test/process/rotating-member.ts')
 
 class RotatingMember {
   /** All its results. */
   readonly #results: RotatingResult[] = []
-  readonly #script: string
+  readonly #children: Children
   readonly #given: Omit<RotatingOptions, 'secret'>
   #process: ChildProcess | undefined
 
-  constructor(script: string, given: Omit<RotatingOptions, 'secret'>) {
-    this.#script = script
+  constructor(children: Children, given: Omit<RotatingOptions, 'secret'>) {
+    this.#children = children
     this.#given = given
   }
 
   async start(secret: RotatingOptions['secret']): Promise<void> {
-    this.#process = fork(this.#script, [JSON.stringify({ ...this.#given, secret })], { execArgv: [] })
+    this.#process = this.#children.add(fork(script, [JSON.stringify({ ...this.#given, secret })], { execArgv: [] }))
     assert.equal(await this.#next(), 'ready')
   }
 
@@ -42,10 +45,6 @@ class RotatingMember {
 
   async results(): Promise<readonly RotatingResult[]> {
     return [...this.#results, await this.#ask<RotatingResult>('result')]
-  }
-
-  kill(): void {
-    this.#process?.kill('SIGKILL')
   }
 
   #ask<T>(command: 'status' | 'result' | 'stop'): Promise<T> {
@@ -82,10 +81,9 @@ describe('three processes under load', function () {
   this.timeout(600_000)
 
   it('replace their secret and their certificates: no link is refused, and no write is lost', async () => {
-    using bundle = await Bundle.of(['test/process/rotating-member.ts'])
-    await using world = new World()
-    const folder = world.folder()
-    const tlsFile = join(folder, 'tls.json')
+    using folder = new TempFolder()
+    await using processes = new Children()
+    const tlsFile = folder.at('tls.json')
     /** Atomically, as tools that renew certificates do. */
     const give = (tls: TlsOptions): void => {
       writeFileSync(`${tlsFile}.next`, JSON.stringify(tls))
@@ -96,13 +94,7 @@ describe('three processes under load', function () {
     const peers = ports.map((port) => `wss://127.0.0.1:${port}`)
     const members = ports.map((port, index) => {
       const name = `member-${index + 1}`
-      return new RotatingMember(bundle.programOf('test/process/rotating-member.ts'), {
-        name,
-        port,
-        peers,
-        folder: join(folder, name),
-        tlsFile,
-      })
+      return new RotatingMember(processes, { name, port, peers, folder: folder.at(name), tlsFile })
     })
     /** All are linked to each other, and their writes succeed. */
     const allWrite = async (): Promise<void> => {
@@ -113,53 +105,49 @@ describe('three processes under load', function () {
       }
       await until('all are linked, and write', isGoingOn, 120_000)
     }
-    try {
-      give({ ...memberTls, ca: renewedTls.ca })
-      await Promise.all(members.map((member) => member.start('current')))
-      await allWrite()
-      // Certificates need no restart. They are read again before the new member is dialled, or within a minute.
-      give(renewedTls)
-      const observer = { name: 'observer', listen: { port: own }, peers, role: 'observer' } as const
-      await using first = await joinEnsemble({ ...observer, secret: 'current', tls: renewedTls })
-      await until(
-        'all show the renewed certificate',
-        async () => (await Promise.all(ports.map(shownAt))).every((name) => name === 'renewed member'),
-        90_000,
-      )
-      await allWrite()
-      await first.leave()
-      // The old CA is no longer trusted, and the secret changes.
-      const ca = String(renewedTls.ca).slice(String(memberTls.ca).length + 1)
-      give({ ...renewedTls, ca })
-      for (const secret of [['next', 'current'], 'next']) {
-        for (const member of members) {
-          await member.stop()
-          await member.start(secret)
-          await allWrite()
-        }
+    give({ ...memberTls, ca: renewedTls.ca })
+    await Promise.all(members.map((member) => member.start('current')))
+    await allWrite()
+    // Certificates need no restart. They are read again before the new member is dialled, or within a minute.
+    give(renewedTls)
+    const observer = { name: 'observer', listen: { port: own }, peers, role: 'observer' } as const
+    await using first = await joinEnsemble({ ...observer, secret: 'current', tls: renewedTls })
+    await until(
+      'all show the renewed certificate',
+      async () => (await Promise.all(ports.map(shownAt))).every((name) => name === 'renewed member'),
+      90_000,
+    )
+    await allWrite()
+    await first.leave()
+    // The old CA is no longer trusted, and the secret changes.
+    const ca = String(renewedTls.ca).slice(String(memberTls.ca).length + 1)
+    give({ ...renewedTls, ca })
+    for (const secret of [['next', 'current'], 'next']) {
+      for (const member of members) {
+        await member.stop()
+        await member.start(secret)
+        await allWrite()
       }
-
-      const results = (await Promise.all(members.map((member) => member.results()))).flat()
-      await using coord = await joinEnsemble({ ...observer, secret: 'next', tls: { ...renewedTls, ca } })
-      const { children } = await coord.getChildren('/written', { consistency: 'linearizable' })
-      const found = new Set(children.map((name) => `/written/${name}`))
-      const written = results.flatMap((result) => result.written)
-      assert.ok(written.length > 100, `${written.length} writes`)
-      assert.deepEqual(
-        written.filter((path) => !found.has(path)),
-        [],
-      )
-      assert.deepEqual(
-        results.flatMap(({ failures }) => failures),
-        [],
-      )
-      const warnings = results.flatMap((result) => result.warnings)
-      assert.deepEqual(
-        warnings.filter((text) => /rejected|certificate|tls/.test(text)),
-        [],
-      )
-    } finally {
-      for (const member of members) member.kill()
     }
+
+    const results = (await Promise.all(members.map((member) => member.results()))).flat()
+    await using coord = await joinEnsemble({ ...observer, secret: 'next', tls: { ...renewedTls, ca } })
+    const { children } = await coord.getChildren('/written', { consistency: 'linearizable' })
+    const found = new Set(children.map((name) => `/written/${name}`))
+    const written = results.flatMap((result) => result.written)
+    assert.ok(written.length > 100, `${written.length} writes`)
+    assert.deepEqual(
+      written.filter((path) => !found.has(path)),
+      [],
+    )
+    assert.deepEqual(
+      results.flatMap(({ failures }) => failures),
+      [],
+    )
+    const warnings = results.flatMap((result) => result.warnings)
+    assert.deepEqual(
+      warnings.filter((text) => /rejected|certificate|tls/.test(text)),
+      [],
+    )
   })
 })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../bundle.ts'
-import { kill, stop } from '../children.ts'
+import { Children, kill } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Began, Scheduling } from '../process/scheduling.ts'
 
@@ -19,9 +19,10 @@ describe('three processes that schedule a job', () => {
     const began: Began[] = []
     const failures: string[] = []
     const joined = new Set<string>()
+    await using all = new Children()
     const start = (index: number): ChildProcess => {
       const name = names[index] as string
-      const child = fork(script, { execArgv: [] })
+      const child = all.add(fork(script, { execArgv: [] }))
       child.on('message', (message: { began?: Began; failed?: string; joined?: string }) => {
         if (message.began !== undefined) began.push(message.began)
         if (message.failed !== undefined) failures.push(message.failed)
@@ -39,24 +40,20 @@ describe('three processes that schedule a job', () => {
       }
     }
     let kills = 0
-    try {
+    await until(() => joined.size === names.length)
+    while (began.length < firings) {
+      const enough = began.length + 100
+      await until(() => began.length >= Math.min(enough, firings))
+      const leader = names.indexOf((began.at(-1) as Began).name)
+      // Somewhere between two firings.
+      await sleep((kills * 7) % everyMs)
+      await kill(children[leader] as ChildProcess)
+      kills += 1
+      const after = began.length
+      await until(() => began.length > after)
+      joined.delete(names[leader] as string)
+      children[leader] = start(leader)
       await until(() => joined.size === names.length)
-      while (began.length < firings) {
-        const enough = began.length + 100
-        await until(() => began.length >= Math.min(enough, firings))
-        const leader = names.indexOf((began.at(-1) as Began).name)
-        // Somewhere between two firings.
-        await sleep((kills * 7) % everyMs)
-        await kill(children[leader] as ChildProcess)
-        kills += 1
-        const after = began.length
-        await until(() => began.length > after)
-        joined.delete(names[leader] as string)
-        children[leader] = start(leader)
-        await until(() => joined.size === names.length)
-      }
-    } finally {
-      await Promise.all(children.map((child) => stop(child)))
     }
     const times = began.map(({ scheduledAt }) => scheduledAt).sort((one, other) => one - other)
     assert.equal(new Set(times).size, times.length, 'a firing began twice')

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { built } from '../bundle.ts'
+import { Children } from '../children.ts'
 import { freePorts } from '../free-ports.ts'
 import type { Report } from '../released/member.ts'
 import { until, World } from '../sockets/fixture.ts'
@@ -16,8 +17,8 @@ class Member {
   readonly #process: ChildProcess
   readonly reports: Report[] = []
 
-  constructor(args: readonly string[]) {
-    this.#process = fork(program, args, { execArgv: [] })
+  constructor(children: Children, args: readonly string[]) {
+    this.#process = children.add(fork(program, args, { execArgv: [] }))
     this.#process.on('message', (message: Report) => this.reports.push(message))
   }
 
@@ -37,10 +38,6 @@ class Member {
     this.#process.send('end')
     assert.deepEqual(await exit, [0, null])
   }
-
-  kill(): void {
-    this.#process.kill('SIGKILL')
-  }
 }
 
 describe('an upgrade under load', () => {
@@ -48,52 +45,50 @@ describe('an upgrade under load', () => {
     await using world = new World()
     const ports = await freePorts(3)
     const folder = world.folder()
+    await using children = new Children()
     const all: Member[] = []
     const start = (index: number, build: string): Member => {
       const name = `member-${index + 1}`
       const place = index === 1 ? 'thread' : 'process'
-      const member = new Member([build, name, `${ports[index]}`, ports.join(','), join(folder, name), place])
+      const member = new Member(children, [build, name, `${ports[index]}`, ports.join(','), join(folder, name), place])
       all.push(member)
       return member
     }
-    try {
-      const members = ports.map((_, index) => start(index, last))
-      await Promise.all(members.map((member) => member.isReady()))
-      for (const [index, build] of [
-        [0, 'current'],
-        [0, last],
-        [1, 'current'],
-        [2, 'current'],
-        [0, 'current'],
-      ] as const) {
-        await (members[index] as Member).end()
-        const next = start(index, build)
-        members[index] = next
-        await next.isReady()
-        for (const member of members) await member.goesOn()
-      }
-      for (const member of members.slice(1)) await member.end()
-      assert.deepEqual(
-        all.flatMap(({ reports }) => reports.flatMap(({ failed }) => failed ?? [])),
-        [],
-      )
-      const counted = all.flatMap(({ reports }) => reports.flatMap(({ shared }) => shared ?? [])).sort((a, b) => a - b)
-      assert.deepEqual(
-        counted,
-        Array.from(counted, (_, index) => index + 1),
-        'each number is counted once',
-      )
-      const held = all.flatMap(({ reports }) => reports.flatMap(({ heldMs }) => (heldMs === undefined ? [] : [heldMs])))
-      held.sort(([one], [other]) => one - other)
-      assert.ok(held.length > 0)
-      assert.deepEqual(
-        held.filter(([from], index) => from < (held[index - 1]?.[1] ?? 0)),
-        [],
-        'the lock has one holder',
-      )
-    } finally {
-      for (const member of all) member.kill()
+    const members = ports.map((_, index) => start(index, last))
+    await Promise.all(members.map((member) => member.isReady()))
+    for (const [index, build] of [
+      [0, 'current'],
+      [0, last],
+      [1, 'current'],
+      [2, 'current'],
+      [0, 'current'],
+    ] as const) {
+      await (members[index] as Member).end()
+      const next = start(index, build)
+      members[index] = next
+      await next.isReady()
+      for (const member of members) await member.goesOn()
     }
+    for (const member of members.slice(1)) await member.end()
+    assert.deepEqual(
+      all.flatMap(({ reports }) => reports.flatMap(({ failed }) => failed ?? [])),
+      [],
+    )
+    const counted = all.flatMap(({ reports }) => reports.flatMap(({ shared }) => shared ?? [])).sort((a, b) => a - b)
+    assert.deepEqual(
+      counted,
+      Array.from(counted, (_, index) => index + 1),
+      'each number is counted once',
+    )
+    const held = all.flatMap(({ reports }) => reports.flatMap(({ heldMs }) => (heldMs === undefined ? [] : [heldMs])))
+    held.sort(([one], [other]) => one - other)
+    assert.ok(held.length > 0)
+    assert.deepEqual(
+      held.filter(([from], index) => from < (held[index - 1]?.[1] ?? 0)),
+      [],
+      'the lock has one holder',
+    )
+    await children[Symbol.asyncDispose]()
     const own = all.flatMap(({ reports }) => reports.flatMap(({ own }) => own ?? []))
     // Two of the stores are a quorum: they have all acknowledged writes.
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
@@ -105,8 +100,8 @@ describe('an upgrade under load', () => {
       }),
     )
     await coord?.sync()
-    const { children = [] } = (await coord?.getChildren('/own')) ?? {}
-    const found = new Set(children.map((name) => `/own/${name}`))
+    const { children: names = [] } = (await coord?.getChildren('/own')) ?? {}
+    const found = new Set(names.map((name) => `/own/${name}`))
     assert.deepEqual(
       own.filter((path) => !found.has(path)),
       [],
