@@ -72,6 +72,8 @@ export class Succession {
   #served: Place[] = []
   /** The store is an earlier copy: clients may have released since what they hold by it. */
   #isOlder = false
+  /** As `#closing` says, which takes too long to ask at each write. */
+  #isClosed = false
   #isHeldBack = false
   #isGivingWay = false
   #expectsServers = false
@@ -172,8 +174,8 @@ export class Succession {
 
   /** Whether what was stored may be confirmed. */
   mayConfirm(tokens: readonly number[]): boolean {
-    this.#holders?.onPersisted(tokens, this.#context.options.clock.now())
-    return !this.#closing.signal.aborted
+    this.#holders?.onPersisted(tokens, this.#context.options.clock)
+    return !this.#isClosed
   }
 
   /**
@@ -211,6 +213,7 @@ export class Succession {
 
   close(): void {
     const { options } = this.#context
+    this.#isClosed = true
     this.#closing.abort()
     for (const one of this.#awaited) one.stop()
     // Before it began, there is no core.
