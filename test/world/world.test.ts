@@ -41,7 +41,7 @@ describe('the library in the seeded world', () => {
     assert.notEqual(hashes[0], 'failed')
   }).timeout(120_000)
 
-  it('leaves the other faults of a plan as they are when one kind is left out', () => {
+  it('plans the same faults of several kinds for the same seed', () => {
     const { faults } = planOf(10)
     const kinds = new Set(faults.map(({ kind }) => kind))
     assert.ok(kinds.size > 3, [...kinds].join())
