@@ -314,7 +314,7 @@ function sharedServerTests(): void {
     await dialOnce(listener.address)
   })
 
-  test('answers 404 for other paths where nobody else takes upgrades', async ({ server }) => {
+  test('answers 404 for other paths if the server has no other upgrade listener', async ({ server }) => {
     assert.equal(await statusOf(`ws://127.0.0.1:${portOf(server)}/chat`, []), 404)
   })
 

@@ -1,3 +1,4 @@
+/** The deciders of the operations in decisions.ts. They are a part of the replicated state. */
 import { Desks } from './desk/desks.ts'
 import { Limits } from './limits.ts'
 import type { SnapshotRecord } from './operation.ts'
