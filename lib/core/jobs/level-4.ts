@@ -3,10 +3,11 @@
  * permanent: it is needed to replay the logs of old stores, and to keep replicas identical during a rolling upgrade.
  * Its behaviour must not change, not even to fix bugs.
  */
+
 import { isPermitted } from '../tree/acl.ts'
-import { jobCommandsFeatureLevel } from '../tree/decisions.ts'
 import type { EvaluationContext } from '../tree/evaluate.ts'
 import { SortedNames } from '../tree/sorted-names.ts'
+import { featureLevel, featureLevels } from '../zab/features.ts'
 import type { GroupOrder } from './group-order.ts'
 
 /** The job rules that feature level 5 added. All are off at feature level 4. */
@@ -63,8 +64,8 @@ const allRules = (isOn: boolean): JobRules => ({
 
 const [level4Rules, currentRules] = [allRules(false), allRules(true)]
 
-export function rulesOf({ stamp: { level = jobCommandsFeatureLevel } }: EvaluationContext): JobRules {
-  return level < jobCommandsFeatureLevel ? level4Rules : currentRules
+export function rulesOf({ stamp: { level = featureLevel } }: EvaluationContext): JobRules {
+  return level < featureLevels['0.3.0'] ? level4Rules : currentRules
 }
 
 /**

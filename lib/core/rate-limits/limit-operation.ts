@@ -2,12 +2,14 @@
  * Evaluates one batch of rate-limit requests (a `limit` operation). At feature level 4, the results must match those of
  * release 0.2.0 exactly, or replicas running different releases would diverge.
  */
+
 import { isPermitted } from '../tree/acl.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import type { EvaluationContext } from '../tree/evaluate.ts'
 import { failure } from '../tree/failure.ts'
 import type { ErrorResult } from '../tree/operation.ts'
 import { isNodeName } from '../tree/path.ts'
+import { featureLevel, featureLevels } from '../zab/features.ts'
 import { carriedList, fullUntil, ownList, withCarriedList, withOwnList } from './key-periods.ts'
 import type { KeyTable } from './key-table.ts'
 import { type LegacyUses, legacyUses } from './legacy-limits.ts'
@@ -30,12 +32,6 @@ import {
 
 type Request = DecisionRequest<'limit'>
 type ItemAnswer = DecisionAnswer<'limit'>['items'][number]
-
-/**
- * The feature level that introduced separate permit counts for each period of a rate-limit key, as well as key
- * validation and permission checks for refunds.
- */
-const periodsFeatureLevel = 5
 
 /**
  * The number of exact expiry times that a permit list can hold. Additional expiry times are rounded up to a multiple of
@@ -62,7 +58,7 @@ export class LimitOperation {
   readonly #legacy: LegacyUses | undefined
 
   constructor(keys: KeyTable, context: EvaluationContext, path: string, request: Request, serial: number) {
-    const { clockMs, level = periodsFeatureLevel } = context.stamp
+    const { clockMs, level = featureLevel } = context.stamp
     this.#keys = keys
     this.#context = context
     this.#path = path
@@ -70,7 +66,7 @@ export class LimitOperation {
     this.#serial = serial
     this.#now = clockMs
     this.#roundedTo = Math.ceil(request.perMs / partsOfPeriod)
-    this.#isLevel4 = level < periodsFeatureLevel
+    this.#isLevel4 = level < featureLevels['0.3.0']
     this.#legacy = legacyUses(context, path, this.#isLevel4 ? undefined : request.perMs)
     this.end = clockMs + request.perMs + request.lateMs
   }

@@ -4,15 +4,14 @@
  * item. Exemptions are derived from the tree rather than from a flag in the request, so a client cannot abuse them to
  * store data beyond its quota.
  */
+import { featureLevel, featureLevels } from '../zab/features.ts'
 import type { DataTree } from './data-tree.ts'
 import type { CreateOperation, EntryStamp } from './operation.ts'
 import { joinPath, nameOf, parentOf } from './path.ts'
 import type { Quota, QuotaUsage } from './quota.ts'
 import type { Znode } from './znode.ts'
 
-const exemptionsFeatureLevel = 5
-
-const hasExemptions = ({ level = exemptionsFeatureLevel }: EntryStamp): boolean => level >= exemptionsFeatureLevel
+const hasExemptions = ({ level = featureLevel }: EntryStamp): boolean => level >= featureLevels['0.3.0']
 
 /**
  * Maps the name of each container node that a queue consumer creates to the name of the sibling node that the consumer
