@@ -38,7 +38,7 @@ export async function openClient(
   const contact = new FirstContact('no member responded')
   const connector = new RemoteConnector({ clock, entropy, ...contact.through(dial), token: () => token })
   const renewing = new RenewingSession({
-    door: connector,
+    sessionFactory: connector,
     clock,
     entropy,
     timeoutMs,

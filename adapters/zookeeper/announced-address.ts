@@ -69,7 +69,12 @@ export class AnnouncedAddress {
 
   async #publish({ members, own }: KnownServers): Promise<void> {
     const { clock, requestTimeoutMs } = this.#hosting
-    const options = { door: this.#sessionFactory, clock, entropy: new SystemEntropy(), timeoutMs: sessionTimeoutMs }
+    const options = {
+      sessionFactory: this.#sessionFactory,
+      clock,
+      entropy: new SystemEntropy(),
+      timeoutMs: sessionTimeoutMs,
+    }
     const session = new Session({ ...options, requestTimeoutMs }, codecOf(undefined))
     try {
       const ownName = nameOfAddress(own.name, own.address)

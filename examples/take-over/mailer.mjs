@@ -5,6 +5,6 @@ const coord = await joinEnsemble({ share: `${import.meta.dirname}/coord` })
 console.log(`${process.pid} has joined`)
 
 coord.singleton('mailer', (term) => {
-  const timer = setInterval(() => console.log(`${process.pid} sends the mails`), 1000)
+  const timer = setInterval(() => console.log(`${process.pid} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer)) // before another process starts
 })

@@ -1,5 +1,5 @@
 /**
- * `npm start` runs the README's first program twice, kills the process that sends the mails, and shows the other
+ * `npm start` runs the README's first program twice, kills the process that is sending emails, and shows the other
  * process taking over. The output is live, and the exit code is 0 only if every expected line appears. `--svg FILE`
  * also saves the run as an animation.
  */
@@ -12,13 +12,12 @@ import { animationOf, type ShownLine } from './animation.ts'
 
 const program = 'mailer.mjs'
 /** The timeout of one step. A step normally takes a second; the margin is for busy machines. */
-const patienceMs = 60_000
+const timeoutMs = 60_000
 
 const began = performance.now()
 const shown: ShownLine[] = []
 const processes: ChildProcess[] = []
-/** Called with each line that a process prints. */
-let heard: (line: string) => void = () => {}
+let onLine: (line: string) => void = () => {}
 
 function show(text: string): void {
   const atMs = performance.now() - began
@@ -30,10 +29,10 @@ function show(text: string): void {
 function line(expected: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const late = setTimeout(
-      () => reject(new Error(`"${expected}" did not come within ${patienceMs / 1000} s`)),
-      patienceMs,
+      () => reject(new Error(`"${expected}" was not printed within ${timeoutMs / 1000} s`)),
+      timeoutMs,
     )
-    heard = (text) => {
+    onLine = (text) => {
       if (text !== expected) return
       clearTimeout(late)
       resolve()
@@ -50,7 +49,7 @@ async function start(): Promise<number> {
   processes.push(child)
   createInterface({ input: child.stdout }).on('line', (text) => {
     show(text)
-    heard(text)
+    onLine(text)
   })
   await line(`${child.pid} has joined`)
   return child.pid as number
@@ -65,20 +64,18 @@ async function end(child: ChildProcess): Promise<void> {
 
 try {
   const first = await start()
-  await line(`${first} sends the mails`)
+  await line(`${first} is sending emails`)
   const second = await start()
-  await line(`${first} sends the mails`)
+  await line(`${first} is sending emails`)
   show(`$ kill -9 ${first}`)
   const killed = performance.now()
   await end(processes[0] as ChildProcess)
-  await line(`${second} sends the mails`)
+  await line(`${second} is sending emails`)
   const afterS = ((performance.now() - killed) / 1000).toFixed(1)
-  await line(`${second} sends the mails`)
+  await line(`${second} is sending emails`)
+  console.log(`\nThe second process took over after ${afterS} s, without a server, a port or a list of addresses.`)
   console.log(
-    `\nThe other process went on after ${afterS} s. Nothing else runs: no server, no ports, no list of addresses.`,
-  )
-  console.log(
-    `The program: ${join('examples', 'take-over', program)}. Three members on three ports: npx tsx examples/fleet/run.ts`,
+    `The program is ${join('examples', 'take-over', program)}. For three members on three ports, run: npx tsx examples/fleet/run.ts`,
   )
   const file = process.argv[process.argv.indexOf('--svg') + 1]
   if (process.argv.includes('--svg') && file !== undefined) writeFileSync(file, animationOf(shown))

@@ -223,7 +223,8 @@ export function pageOf({ limit, after }: ChildrenOptions = {}): Pick<NodeRead, '
 export { ttlMsMax }
 
 export function requireZxid(zxid: unknown): void {
-  if (typeof zxid !== 'bigint' || zxid < 0n || zxid >> 63n !== 0n) throw new TypeError(`not a zxid: ${String(zxid)}`)
+  if (typeof zxid !== 'bigint' || zxid < 0n || zxid >> 63n !== 0n)
+    throw new TypeError(`a zxid must be a bigint such as stat.mzxid, not ${String(zxid)}`)
 }
 
 export function checkTtl(mode: CreateMode, ttlMs: unknown): void {

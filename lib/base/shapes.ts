@@ -1,6 +1,6 @@
 /**
  * Validators for untrusted messages. A `Shape` is a schema with two parts: a predicate that validates the decoded
- * value, and an `Outline` with the size limits that the decoder enforces while reading
+ * value, and a `DecodeSchema` with the size limits that the decoder enforces while reading
  * (remote/protocol/shaped-reading.ts). Because the limits apply during decoding, an oversized message costs no more to
  * process than a legitimate message. Shapes check only structure. Semantic validation happens later, when the session
  * handles the request.
@@ -11,16 +11,16 @@ import { isBytes } from './byte-classes.ts'
  * The structure that the decoder accepts: a leaf of at most `bytesMax` bytes, a list, an object with the given fields,
  * a discriminated union, or an arbitrary value with at most `countMax` nested values.
  */
-export type Outline =
+export type DecodeSchema =
   | { readonly kind: 'leaf'; readonly bytesMax: number }
-  | { readonly kind: 'list'; readonly item: Outline; readonly countMax: number }
-  | { readonly kind: 'object'; readonly fields: ReadonlyMap<string, Outline> }
-  | { readonly kind: 'union'; readonly by: string; readonly variants: ReadonlyMap<string, Outline> }
+  | { readonly kind: 'list'; readonly item: DecodeSchema; readonly countMax: number }
+  | { readonly kind: 'object'; readonly fields: ReadonlyMap<string, DecodeSchema> }
+  | { readonly kind: 'union'; readonly by: string; readonly variants: ReadonlyMap<string, DecodeSchema> }
   | { readonly kind: 'anything'; readonly countMax: number }
 
 export interface Shape {
   readonly accepts: (value: unknown) => boolean
-  readonly outline: Outline
+  readonly schema: DecodeSchema
 }
 
 /** The default size limit in bytes for a scalar value. Numbers, booleans and `undefined` need at most nine bytes. */
@@ -28,7 +28,7 @@ const small = 64
 
 const leaf = (accepts: (value: unknown) => boolean, bytesMax: number = small): Shape => ({
   accepts,
-  outline: { kind: 'leaf', bytesMax },
+  schema: { kind: 'leaf', bytesMax },
 })
 
 /**
@@ -61,7 +61,7 @@ export const long: Shape = leaf((value) => typeof value === 'bigint' && value >=
  */
 export const anything = (countMax: number): Shape => ({
   accepts: () => true,
-  outline: { kind: 'anything', countMax },
+  schema: { kind: 'anything', countMax },
 })
 
 export const bytes = (lengthMax: number): Shape =>
@@ -70,19 +70,19 @@ export const bytes = (lengthMax: number): Shape =>
 export const oneOf = (...values: readonly string[]): Shape => leaf((value) => values.includes(value as string))
 
 /** Refines a shape with an additional condition. */
-export const where = ({ accepts, outline }: Shape, condition: (value: unknown) => boolean): Shape => ({
+export const where = ({ accepts, schema }: Shape, condition: (value: unknown) => boolean): Shape => ({
   accepts: (value) => accepts(value) && condition(value),
-  outline,
+  schema,
 })
 
-export const optional = ({ accepts, outline }: Shape): Shape => ({
+export const optional = ({ accepts, schema }: Shape): Shape => ({
   accepts: (value) => value === undefined || accepts(value),
-  outline,
+  schema,
 })
 
-export const list = ({ accepts, outline }: Shape, countMax: number): Shape => ({
+export const list = ({ accepts, schema }: Shape, countMax: number): Shape => ({
   accepts: (value) => Array.isArray(value) && value.length <= countMax && value.every(accepts),
-  outline: { kind: 'list', item: outline, countMax },
+  schema: { kind: 'list', item: schema, countMax },
 })
 
 /** An object with a shape for each field of `T`. Unknown fields, which newer versions may send, are skipped. */
@@ -93,7 +93,7 @@ export const object = <T extends object>(fields: { readonly [K in keyof T]-?: Sh
       typeof value === 'object' &&
       value !== null &&
       shapes.every(([name, { accepts }]) => accepts((value as Record<string, unknown>)[name])),
-    outline: { kind: 'object', fields: new Map(shapes.map(([name, { outline }]) => [name, outline])) },
+    schema: { kind: 'object', fields: new Map(shapes.map(([name, { schema }]) => [name, schema])) },
   }
 }
 
@@ -108,15 +108,15 @@ export const union = <T extends object, D extends keyof T & string>(
       const name = (value as Record<string, unknown> | null | undefined)?.[discriminant]
       return typeof name === 'string' && shapes.get(name)?.accepts(value) === true
     },
-    outline: {
+    schema: {
       kind: 'union',
       by: discriminant,
-      variants: new Map([...shapes].map(([name, { outline }]) => [name, withField(outline, discriminant)])),
+      variants: new Map([...shapes].map(([name, { schema }]) => [name, withField(schema, discriminant)])),
     },
   }
 }
 
-function withField(outline: Outline, name: string): Outline {
-  if (outline.kind !== 'object') return outline
-  return { kind: 'object', fields: new Map([[name, oneOf().outline], ...outline.fields]) }
+function withField(schema: DecodeSchema, name: string): DecodeSchema {
+  if (schema.kind !== 'object') return schema
+  return { kind: 'object', fields: new Map([[name, oneOf().schema], ...schema.fields]) }
 }

@@ -30,7 +30,7 @@ export interface Status {
   /** Whether so many voters have lost their state that no quorum can form again. */
   readonly majorityLost: boolean
   /** The replica's health: whether its state matches the other replicas (zab/divergence.ts). */
-  readonly standing: ReplicaHealth
+  readonly health: ReplicaHealth
   /** A human-readable explanation of why the member is not serving. */
   readonly reason: string
 }

@@ -5,7 +5,7 @@ import { defaultLimits, type MemberLimits } from '../runtime/limits.ts'
 /** Derives the coord settings that are the same in every deployment mode. */
 export function partsOf(
   options: JoinOptions,
-): Omit<CoordParts, 'member' | 'door' | 'clock' | 'entropy' | 'life' | 'pid'> {
+): Omit<CoordParts, 'member' | 'sessionFactory' | 'clock' | 'entropy' | 'life' | 'pid'> {
   const timeoutMs = options.sessionTimeoutMs ?? Math.min(10_000, sessionTimeoutMaxOf(options))
   const { requestTimeoutMs = 10_000, readOnly = false, recipeAcl } = options
   const root = options.namespace === undefined || options.namespace === '/' ? '' : options.namespace

@@ -33,13 +33,13 @@ export async function transferLeadership(
       `unknown member ${JSON.stringify(name)} (known members: ${names.join(', ')})`,
     )
   if (before.serving && name !== undefined && before.leader === name)
-    return { leader: name, epoch: before.epoch, ...unchanged(`${name} already leads epoch ${before.epoch}`) }
+    return { leader: name, epoch: before.epoch, ...unchanged(`${name} is already the leader (epoch ${before.epoch})`) }
   await call('transferLeadership', name, reason)
   const deadline = clock.now() + timeoutMs
   for (;;) {
     const { leader, epoch, serving } = await call('overview')
     if (serving && (epoch > before.epoch || leader === name)) {
-      const report = { leader, epoch, ...changed(`${leader ?? '?'} leads epoch ${epoch}`) }
+      const report = { leader, epoch, ...changed(`${leader ?? '?'} is the leader (epoch ${epoch})`) }
       if (name === undefined || leader === name) return report
       return { ...report, message: `${report.message}: ${name} did not win the election`, rejected: true }
     }

@@ -37,7 +37,7 @@ const readers: {
       ? { type: 'began', text: `this member has no leader: ${message.reason}` }
       : {
           type: 'ended',
-          text: `${message.leader.name} leads epoch ${message.epoch}, after ${Math.round(message.tookMs)} ms`,
+          text: `${message.leader.name} became the leader of epoch ${message.epoch} after ${Math.round(message.tookMs)} ms`,
         },
   'embedded-coord:session': (message) => {
     // Only lost sessions are logged, because opening and closing are routine.

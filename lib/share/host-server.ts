@@ -124,7 +124,7 @@ export class HostServer {
         gone.abort()
         this.#viewers.delete(channel)
       },
-      outline: firstMessage,
+      schema: firstMessage,
     })
     channel.send(this.#viewFor(peerLevel, view()))
     void served

@@ -9,7 +9,7 @@ const coord = await joinEnsemble({
 })
 
 coord.singleton('mailer', (term) => {
-  const timer = setInterval(() => console.log(`${coord.member.name} sends the mails`), 1000)
+  const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer))
 })
 process.once('SIGTERM', () => coord.close())

@@ -3,7 +3,7 @@ import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 
 const coord = await joinEnsemble(await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) }))
 coord.singleton('mailer', (term) => {
-  const timer = setInterval(() => console.log(`${coord.member.name} sends the mails`), 1000)
+  const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer)) // before another process takes over
 })
 process.once('SIGINT', () => coord.close().then(() => process.exit()))

@@ -143,7 +143,7 @@ export class Master {
           await waiter.leave()
         }
       } catch (error) {
-        // // Rejoin the master election after a backoff. Warn only about unexpected errors, such as a missing
+        // Rejoin the master election after a backoff. Warn only about unexpected errors, such as a missing
         // permission.
         const isEnd =
           signal.aborted || hasEnded(this.#context) || isOutage(error) || (error as Error).name === 'AbortError'

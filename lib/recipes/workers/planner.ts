@@ -102,7 +102,7 @@ export abstract class Planner implements WritePlanner {
     }
     let planned = 0
     for (const task of this.changedTasks) {
-      // // Limit the number of tasks that one call replans. Unassigned tasks are not assigned until a later call has
+      // Limit the number of tasks that one call replans. Unassigned tasks are not assigned until a later call has
       // worked off the remaining changed tasks.
       if (planned === plannedAtOnce) return writes
       this.changedTasks.delete(task)

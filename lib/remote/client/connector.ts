@@ -27,7 +27,7 @@ export class RemoteConnector implements SessionFactory {
 
   open(requested: SessionOpening, deliver: (item: SessionItem) => void): SessionLink {
     const { attach } = requested
-    // // If this client is reattaching a session that it already has open, close the old handle first, so that two
+    // If this client is reattaching a session that it already has open, close the old handle first, so that two
     // handles are never active at once. The ensemble does not prevent this case, because it waits for the old handle to
     // be released only when the session moves to a different client.
     if (attach !== undefined) for (const link of [...this.links]) if (link.isOf(attach)) link.yieldSession()

@@ -35,7 +35,7 @@ export class SessionLease {
   /** Extends the lease, using the quorum-confirmed renewal that the member reported in a frame. */
   extend({ vouchedAt, heardAt, confirmedMs }: Confirmation, timeoutMs: number): void {
     const renewedUntil = vouchedAt === undefined ? Number.NEGATIVE_INFINITY : vouchedAt + driftAdjustedMs(timeoutMs)
-    // // The member reports two lower bounds on the session's expiry time: the last confirmed renewal (`vouchedAt`)
+    // The member reports two lower bounds on the session's expiry time: the last confirmed renewal (`vouchedAt`)
     // plus the session timeout, and a remaining lifetime (`confirmedMs`). Use the later bound. A newly opened session
     // has only the second bound.
     const confirmed = confirmedMs === undefined ? Number.NEGATIVE_INFINITY : heardAt + driftAdjustedMs(confirmedMs)

@@ -149,8 +149,8 @@ export class AdmittedCalls {
 
   #createRoot(): void {
     this.#root = 'awaited'
-    const { door, clock } = this.#hosting
-    createRoot(door, clock, this.#grant.root, (isThere) => {
+    const { door: sessionFactory, clock } = this.#hosting
+    createRoot(sessionFactory, clock, this.#grant.root, (isThere) => {
       this.#root = isThere ? undefined : 'refused'
       this.#rootKnown()
     })
@@ -177,7 +177,7 @@ export class AdmittedCalls {
     if (call.kind === 'write') {
       this.#openWrites.set(call.id, call.cxid ?? 0)
       this.#allWrites.add(1)
-      // // Members cache write results for deduplication, and evict them up to the sequence number `answeredThrough`
+      // Members cache write results for deduplication, and evict them up to the sequence number `answeredThrough`
       // that the client sends. Raise that number to at least the last write whose reply the client has acknowledged, so
       // that a faulty client cannot keep results cached forever.
       this.#link.call({ ...call, answeredThrough: Math.max(call.answeredThrough ?? 0, answered) }, rejection)

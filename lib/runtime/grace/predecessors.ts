@@ -188,7 +188,7 @@ export class Predecessors {
     const { file } = tracked
     const { options, waits } = this.#context
     const { clock, liveness } = options
-    const { life, session, timeoutMs } = holder
+    const { life: incarnation, session, timeoutMs } = holder
     // No margin for clock drift is needed here, because the client's session lease already includes one
     // (ports/clock-drift.ts).
     const remainingMs = slackMs + timeoutMs - file.ageMs
@@ -196,12 +196,12 @@ export class Predecessors {
     const end = (): void => waits.end(wait)
     let timer = clock.setTimer(remainingMs, end)
     const unwatch =
-      life === undefined
+      incarnation === undefined
         ? undefined
-        : liveness?.watch(life, (state) => {
+        : liveness?.watch(incarnation, (state) => {
             if (state !== 'dead') return
             timer.cancel()
-            timer = clock.setTimer(liveness.crashDelayMsOf(life), end)
+            timer = clock.setTimer(liveness.crashDelayMsOf(incarnation), end)
           })
     const wait: GraceWait = {
       description: `session ${session}`,

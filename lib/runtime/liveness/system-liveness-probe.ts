@@ -58,7 +58,7 @@ export class SystemLivenessProbe implements LivenessProbe {
 }
 
 function partsOf(text: string): { readonly incarnation: string; readonly crashDelayMs: string } {
-  const { life: incarnation = '', crashDelayMs = '' } =
-    /^(?<life>.*):(?<crashDelayMs>\d{1,10})$/.exec(text)?.groups ?? {}
+  const { incarnation = '', crashDelayMs = '' } =
+    /^(?<incarnation>.*):(?<crashDelayMs>\d{1,10})$/.exec(text)?.groups ?? {}
   return { incarnation, crashDelayMs }
 }

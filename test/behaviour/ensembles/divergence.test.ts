@@ -299,6 +299,6 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.equal(await back.exists('/wrong'), undefined)
     assert.ok(await back.exists('/a'))
     const member = ensemble.members().find(({ self }) => self.id === back.member.id)
-    assert.equal(member?.status?.standing, 'sound')
+    assert.equal(member?.status?.health, 'sound')
   })
 })

@@ -146,7 +146,7 @@ const table: Readonly<Record<string, Row>> = {
   'transfer [MEMBER]': {
     unknown: ['transfer orders-2', 'unknownMember', /known members: orders-1/],
     valid: 'transfer orders-1',
-    wrongState: ['transfer orders-1', 'alreadyApplied', /orders-1 already leads/],
+    wrongState: ['transfer orders-1', 'alreadyApplied', /orders-1 is already the leader/],
   },
   'voters COUNT': {
     unknown: undefined,

@@ -43,7 +43,7 @@ describe('embedded-coord CLI', () => {
   it('reports the leader as text and as JSON', async () => {
     const { code, out } = await cli(['status'])
     assert.equal(code, 0)
-    assert.match(out, /^a quorum serves: one leads epoch \d+, with 1 voters?\n/)
+    assert.match(out, /^quorum available: the leader is one \(epoch \d+, 1 voters?\)\n/)
     const { serving, leader, members } = await json<EnsembleStatus>('status')
     assert.deepEqual([serving, leader, members.map(({ name }) => name)], [true, 'one', ['one']])
   })

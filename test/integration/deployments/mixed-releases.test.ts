@@ -121,7 +121,7 @@ for (const [commandsOf, membersOf] of [
     }
     await coord.create('/config', '1')
     const lock = await coord.lock('/locks/ledger')
-    assert.match(await ask('status'), /a quorum serves: one leads/)
+    assert.match(await ask('status'), /^(?:quorum available: the leader is one|a quorum serves: one leads) /)
     assert.equal(await ask('set', '/config', '2'), 'version 1\n')
     assert.equal((await coord.getData('/config')).data, '2')
     assert.match(await ask('who', '/locks/ledger'), /holds +one/)

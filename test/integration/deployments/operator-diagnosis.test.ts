@@ -34,7 +34,11 @@ describe('the operator CLI during an on-call investigation', () => {
   it('shows the leader, lock holders and sessions of a healthy ensemble', async () => {
     // Is there a quorum, and which member is the leader?
     const status = await cli('status')
-    assert.deepEqual([status.code, /a quorum serves: orders-\d leads/.test(status.out)], [0, true], status.error)
+    assert.deepEqual(
+      [status.code, /quorum available: the leader is orders-\d/.test(status.out)],
+      [0, true],
+      status.error,
+    )
     // Which process holds the lock, which processes are waiting, and which process owns the session?
     await ask(orders.process(1), 'lock')
     const held = JSON.parse((await cli('who', '/locks/ledger', '--json')).out)

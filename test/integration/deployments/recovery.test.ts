@@ -25,7 +25,7 @@ class Host extends Orders {
     await Promise.all(
       all.map((number) => this.start(number, { isDurable: true, env: number === 1 ? { FILE: file } : {} })),
     )
-    await this.until(/a quorum serves/, 'status')
+    await this.until(/quorum available/, 'status')
   }
 
   /** Also checks that no process has exited unexpectedly. */
@@ -41,7 +41,7 @@ class Host extends Orders {
 async function ensemble(isDurable: boolean): Promise<Host> {
   const host = new Host([app], await freePorts(3))
   await Promise.all(all.map((number) => host.start(number, { isDurable })))
-  await host.until(/a quorum serves/, 'status')
+  await host.until(/quorum available/, 'status')
   assert.equal((await host.cli('create', '/config', 'old')).code, 0)
   return host
 }
@@ -50,7 +50,7 @@ describe('the documented recovery procedure', () => {
   it('repairs two diverged members by restoring a snapshot of the member with the correct data', async () => {
     await using host = await ensemble(false)
     await host.kill(3)
-    await host.until(/a quorum serves/, 'status')
+    await host.until(/quorum available/, 'status')
     await ask(host.process(2), 'diverge')
     await host.cli('set', '/config', 'new')
     await host.until(/disagree about the state.*restore the snapshot/s, 'why', 'orders-1')

@@ -218,7 +218,7 @@ describe('a member shared between processes', function () {
       const { code, text } = await runCli([command, '--share', share, ...words], {}, false)
       return `${code} ${text}`
     }
-    assert.match(await cli('status'), /^0 a quorum serves: shared leads epoch \d+, with 1 voter\n/)
+    assert.match(await cli('status'), /^0 quorum available: the leader is shared \(epoch \d+, 1 voter\)\n/)
     assert.equal(await cli('create', '/config', '1'), '0 /config\n')
     assert.deepEqual(Buffer.from((await guest.getData('/config')).data ?? []), Buffer.from('1'))
     const lock = await guest.lock('/lock')

@@ -81,7 +81,7 @@ describe('the three-machine example', () => {
     for (const machine of [1, 2, 3]) await servers[machine]?.get('/ready')
     assert.equal(await servers[1]?.get(), '1\n')
     const [status = '', snapshot = '', canStop = ''] = commandsOf('npx')
-    assert.match(run(2, status), /a quorum serves.*with 3 voters/)
+    assert.match(run(2, status), /quorum available.*3 voters/)
     run(3, snapshot)
     run(3, 'npx embedded-coord verify ./orders-*.snapshot')
     for (const machine of [1, 2, 3]) {

@@ -40,7 +40,7 @@ export async function withFreePorts(code: string, processes: number): Promise<To
 
 /**
  * Runs the README's singleton job in several processes of an ensemble, as `node mailer.mjs NAME PORT`. Checks that all
- * processes join, exactly one sends the mails, and another takes over when the sender is killed. A process identifies
+ * processes join, exactly one is sending emails, and another takes over when the sender is killed. A process identifies
  * itself by its name or pid.
  */
 export async function runTogether(
@@ -59,7 +59,7 @@ export async function runTogether(
   /** The name of the process that sends the next mail. */
   const sender = async (): Promise<string> => {
     const seen = said.length
-    const isSending = (line: string): boolean => line.endsWith(' sends the mails')
+    const isSending = (line: string): boolean => line.endsWith(' is sending emails')
     return until('a process sends', () => said.slice(seen).find(isSending)?.split(' ', 1)[0], 40_000)
   }
   const first = await sender()

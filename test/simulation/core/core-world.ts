@@ -120,9 +120,9 @@ export class CoreWorld extends VirtualWorld {
     const { timing, tail, batchBytesMax, chunkBytesMax, sliced, counterLast, seats } = this.options
     const { slice = defaultSlice } = sliced?.includes(spec.name) === false ? {} : this.options
     const mark = (name: string): void => this.mark(name)
-    const { founders, wish, features } = spec
+    const { founders, preferredRole, features } = spec
     const sharedFeatureLevel = (): number => spec.sharedFeatureLevel ?? Number.POSITIVE_INFINITY
-    const own = { founders, wish, features, sharedFeatureLevel }
+    const own = { founders, preferredRole, features, sharedFeatureLevel }
     return { timing, tail, batchBytesMax, chunkBytesMax, slice, ...own, seats, mark, counterLast }
   }
 

@@ -105,7 +105,7 @@ function membersOf(random: Prng): MemberSpec[] {
   return specs.map((spec) => {
     if (spec.founders.length > 0) return spec
     if (random.chance(0.4)) return { ...spec, alias: letters[random.between(0, founders - 1)] }
-    return { ...spec, wish: random.pick(['auto', 'auto', 'voter', 'observer'] as const) }
+    return { ...spec, preferredRole: random.pick(['auto', 'auto', 'voter', 'observer'] as const) }
   })
 }
 

@@ -114,7 +114,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
   start(doubt?: Doubt): void {
     if (this.isUp || ((this.isRemoved || this.isSuperseded) && this.spec.isDurable)) return
     this.boot(() => this.#world.zabOptions(this.spec), undefined, doubt)
-    this.#wasSound = this.status?.standing === 'sound'
+    this.#wasSound = this.status?.health === 'sound'
     this.#hasReadBack = !this.#wasSound
     this.#owesCheckpoint = false
     this.isRemoved = false
@@ -170,7 +170,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
   /** Schedules a rebuild from disk, as runtime/member.ts does: once per doubt, and without clearing the doubt. */
   #readBackLater(): void {
     this.later(this.#world.options.timing.syncLimitMs, () => {
-      if (this.#hasReadBack || this.status?.standing !== 'doubtful') return
+      if (this.#hasReadBack || this.status?.health !== 'doubtful') return
       this.#world.mark('divergence.readBack')
       if (this.peer === undefined) return
       const { log: previousLog } = this.peer.zab
@@ -226,10 +226,10 @@ export class SimMember extends VirtualMember<MemberSpec> {
         return
       case 'status':
         this.host.onStatus(output.status)
-        if (!this.#wasSound && output.status.standing === 'sound') this.#owesCheckpoint = true
-        this.#wasSound = output.status.standing === 'sound'
-        if (output.status.standing === 'sound') this.#hasReadBack = false
-        if (output.status.standing === 'doubtful' && this.spec.isDurable) this.#readBackLater()
+        if (!this.#wasSound && output.status.health === 'sound') this.#owesCheckpoint = true
+        this.#wasSound = output.status.health === 'sound'
+        if (output.status.health === 'sound') this.#hasReadBack = false
+        if (output.status.health === 'doubtful' && this.spec.isDurable) this.#readBackLater()
         return
       case 'superseded':
         this.isSuperseded = true
@@ -270,7 +270,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
     if (peer === undefined || !this.spec.isDurable || peer.state.lastZxid === zxidZero) return false
     const zxid = peer.state.lastZxid
     this.#world.trace(this, `checkpoints ${formatZxid(zxid)}`)
-    if (peer.state.isFrozen || !peer.state.isWhole || peer.status.standing !== 'sound') return false
+    if (peer.state.isFrozen || !peer.state.isWhole || peer.status.health !== 'sound') return false
     const { zab, state } = peer
     const head = { zxid, configurations: zab.configurations.at(zxid), marks: zab.memberWatermarks() }
     this.write({ token: undefined, change: { checkpoint: readOut({ ...head, state: state.freeze() }) } })

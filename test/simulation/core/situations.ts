@@ -18,7 +18,7 @@ export type Situation = (seed: number) => Schedule
 const fastObservers: Situation = (seed) => {
   const random = new Prng(seed, 'fast observers')
   const members = specsOf(3, 3, () => true).map((spec) =>
-    spec.founders.length > 0 ? spec : { ...spec, wish: 'observer' as const },
+    spec.founders.length > 0 ? spec : { ...spec, preferredRole: 'observer' as const },
   )
   const chaosMs = 20_000
   const faults: FaultEvent[] = []

@@ -23,7 +23,7 @@ export interface VirtualSpec {
   readonly address: string
   /** Whether the member's disk and id survive a crash. */
   readonly isDurable: boolean
-  readonly wish?: 'auto' | 'voter' | 'observer' | undefined
+  readonly preferredRole?: 'auto' | 'voter' | 'observer' | undefined
 }
 
 /** The state that a doubtful member carries over when it rebuilds from disk. */

@@ -118,8 +118,14 @@ const cycles = {
   'remote clients': async (coord, id) => {
     const { clock } = coord.hosting
     const entropy = new Random(1, id)
-    const door = overFrames({ clock, entropy, hosting: () => coord.hosting } as never)
-    const renewing = new RenewingSession({ door, clock, entropy, timeoutMs: 10_000, requestTimeoutMs: 10_000 })
+    const sessionFactory = overFrames({ clock, entropy, hosting: () => coord.hosting } as never)
+    const renewing = new RenewingSession({
+      sessionFactory,
+      clock,
+      entropy,
+      timeoutMs: 10_000,
+      requestTimeoutMs: 10_000,
+    })
     const client = new Client(renewing, '', codecOf('json'))
     await client.create(`/${id}`, undefined, { mode: 'ephemeral' })
     await client.close()

@@ -14,7 +14,7 @@ const specs: readonly VirtualSpec[] = Array.from({ length: 3 + observers }, (_, 
   name: `m${index}`,
   address: `host-${index}:1`,
   isDurable: index < 3,
-  wish: index < 3 ? 'voter' : 'observer',
+  preferredRole: index < 3 ? 'voter' : 'observer',
 }))
 
 describe('thirty observers that restart in waves', () => {

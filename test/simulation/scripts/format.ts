@@ -3,7 +3,7 @@
 import { formatZxid, type Zxid } from '../../../lib/base/zxid.ts'
 import type { Output, Status } from '../../../lib/core/output.ts'
 import type { TreeRequest } from '../../../lib/core/tree/operation.ts'
-import type { Batch, LogRequest, Parcel } from '../../../lib/core/zab/batch.ts'
+import type { Batch, LogRequest, RequestChunk } from '../../../lib/core/zab/batch.ts'
 import type { MemberId } from '../../../lib/core/zab/configuration.ts'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
 import type { MembershipRequest } from '../../../lib/core/zab/membership-request.ts'
@@ -40,7 +40,7 @@ export function formatMessage(message: Message): string {
 }
 
 function formatField(key: string, value: unknown): string {
-  if (value === undefined || (key === 'wish' && value === 'auto')) return ''
+  if (value === undefined || (key === 'preferredRole' && value === 'auto')) return ''
   if (key === 'majorityLost' && value === false) return ''
   if (key === 'features' && value === featureLevel) return ''
   if (key === 'seats') return value === 5 ? '' : `seats=${JSON.stringify(value)}`
@@ -49,7 +49,7 @@ function formatField(key: string, value: unknown): string {
   if (key === 'request') return describeRequest(value as MembershipRequest)
   if (key === 'outcome') return (value as { code?: string }).code ?? 'done'
   if (key === 'batch') return formatBatch(value as Batch)
-  if (key === 'parcel') return `[${(value as Parcel).requests.map(formatRequest).join(', ')}]`
+  if (key === 'chunk') return `[${(value as RequestChunk).requests.map(formatRequest).join(', ')}]`
   if (key === 'records' && Array.isArray(value)) return `${(value as unknown[]).length} records`
   if (key === 'configurations' || key === 'marks' || key === 'mark') return ''
   if (key === 'replica') return formatReplica(value as ReplicaReport)
@@ -61,8 +61,8 @@ function formatField(key: string, value: unknown): string {
 }
 
 /** Omits the digest, which would change whenever an evaluation rule changes. */
-function formatReplica({ zxid, standing }: ReplicaReport): string {
-  return standing === 'sound' ? '' : `${standing} at ${formatZxid(zxid)}`
+function formatReplica({ zxid, health }: ReplicaReport): string {
+  return health === 'sound' ? '' : `${health} at ${formatZxid(zxid)}`
 }
 
 function describeRequest(request: MembershipRequest): string {

@@ -18,7 +18,7 @@ export function linkedSession(onCall: (call: SessionCall) => void = () => {}, li
     calls.push(made)
     onCall(made)
   }
-  const door: SessionFactory = {
+  const sessionFactory: SessionFactory = {
     open: (_opening, to) => {
       deliver = to
       return {
@@ -35,7 +35,7 @@ export function linkedSession(onCall: (call: SessionCall) => void = () => {}, li
     },
   }
   const surroundings = { clock: new SystemClock(), entropy: new SystemEntropy() }
-  const options = { ...surroundings, door, timeoutMs: 1_000, requestTimeoutMs: 1_000 }
+  const options = { ...surroundings, sessionFactory, timeoutMs: 1_000, requestTimeoutMs: 1_000 }
   const session = new Session(options, codecOf('view') as ValueCodec<Uint8Array>)
   return { session, calls, deliver: (item) => deliver?.(item) }
 }

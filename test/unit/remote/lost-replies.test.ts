@@ -78,7 +78,7 @@ describe('a remote session whose replies are lost', () => {
       const limits = { frameBytesMax: 1 << 24, dialTimeoutMs: 1000 }
       const entropy = new Random(1, 'me')
       let at = 0
-      const door = new RemoteConnector({
+      const sessionFactory = new RemoteConnector({
         clock: me.clock,
         entropy,
         dial: async (signal, isSame) => {
@@ -87,7 +87,14 @@ describe('a remote session whose replies are lost', () => {
         },
       })
       const timing = { timeoutMs: 10_000, requestTimeoutMs: 10_000 }
-      const renewing = new RenewingSession({ door, clock: me.clock, entropy, ...timing, readOnly: true, pid: 1 })
+      const renewing = new RenewingSession({
+        sessionFactory,
+        clock: me.clock,
+        entropy,
+        ...timing,
+        readOnly: true,
+        pid: 1,
+      })
       const created = renewing.current.create('/x-', undefined, { mode: 'persistent-sequential' }).catch(() => '')
       await fleet.advance(cutAtMs)
       for (const { name } of machines) world.network.block(name, me.name)

@@ -54,8 +54,14 @@ describe('a burst of thousands of calls to a remote member', () => {
       return counted(portChannel(port2), sent)
     }
     const { clock } = hosting
-    const door = new RemoteConnector({ clock, entropy, dial })
-    const renewing = new RenewingSession({ door, clock, entropy, timeoutMs: 60_000, requestTimeoutMs: 100_000 })
+    const sessionFactory = new RemoteConnector({ clock, entropy, dial })
+    const renewing = new RenewingSession({
+      sessionFactory,
+      clock,
+      entropy,
+      timeoutMs: 60_000,
+      requestTimeoutMs: 100_000,
+    })
     const client = new Client(renewing, '', codecOf('view') as ValueCodec<Uint8Array>)
     await client.create('/a')
     const stats = await Promise.all(Array.from({ length: count }, () => client.setData('/a', undefined)))

@@ -144,7 +144,7 @@ describe('a lock acquired through a member that runs in a worker thread', () => 
   it('is lost immediately when the application learns that the thread has exited', async () => {
     const { threaded, lock } = await contended()
     await using _ = threaded
-    threaded.door.close('the thread has ended')
+    threaded.sessionFactory.close('the thread has ended')
     assert.equal(lock.held, false)
     await threaded.advance(100)
     assert.deepEqual(threaded.losses, [['stopped', 'the thread has ended']])

@@ -63,7 +63,7 @@ export class Threaded implements AsyncDisposable {
   readonly world: World
   readonly machines: Machine[]
   readonly app: VirtualProcess
-  readonly door: ThreadConnector
+  readonly sessionFactory: ThreadConnector
   readonly client: Client<Uint8Array>
   readonly states: string[] = []
   /** The number of channels that the application has dialled. */
@@ -98,9 +98,9 @@ export class Threaded implements AsyncDisposable {
       return Promise.resolve(near)
     }
     const entropy = new Random(world.seed, 'app')
-    this.door = new ThreadConnector({ clock, entropy, dial })
+    this.sessionFactory = new ThreadConnector({ clock, entropy, dial })
     const timeouts = { timeoutMs: sessionTimeoutMs, requestTimeoutMs: 10_000 }
-    const renewing = new RenewingSession({ door: this.door, clock, entropy, ...timeouts })
+    const renewing = new RenewingSession({ sessionFactory: this.sessionFactory, clock, entropy, ...timeouts })
     this.client = new Client(renewing, '', codecOf('view') as ValueCodec<Uint8Array>)
     this.client.on('state', (next) => {
       this.states.push(next)

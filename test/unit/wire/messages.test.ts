@@ -28,10 +28,10 @@ const batch = (): Batch => ({ ...sample, encoded: undefined })
 
 describe('the message codec', () => {
   it('reuses one buffer to encode forwarded requests', () => {
-    const request: Message = { type: 'request', parcel: { requests } }
+    const request: Message = { type: 'request', chunk: { requests } }
     const [, first] = encodeMessage(request)
     const bytes = first?.slice()
-    const unknown = { type: 'request', parcel: { requests: [...requests, { type: 'unknown' }] } } as never
+    const unknown = { type: 'request', chunk: { requests: [...requests, { type: 'unknown' }] } } as never
     assert.throws(() => encodeMessage(unknown), { code: 'COORD_PROTOCOL' })
     const [, second] = encodeMessage(request)
     assert.deepEqual(second?.slice(), bytes)
@@ -53,16 +53,16 @@ describe('the message codec', () => {
   })
 
   it('copies the bytes of forwarded requests into a batch without re-encoding them', () => {
-    const sent = frameOf({ type: 'request', parcel: { requests: requests.slice(-2) } })
+    const sent = frameOf({ type: 'request', chunk: { requests: requests.slice(-2) } })
     const [received] = decodeMessages(sent)
     assert.ok(received?.type === 'request')
     const own = { requests: requests.slice(0, 1) }
-    const parcels = [own, received.parcel]
-    const original: Batch = { ...batch(), requests: parcels.flatMap((parcel) => parcel.requests), parcels }
-    const { encoded } = received.parcel
+    const chunks = [own, received.chunk]
+    const original: Batch = { ...batch(), requests: chunks.flatMap((chunk) => chunk.requests), chunks }
+    const { encoded } = received.chunk
     assert.ok(encoded !== undefined && Buffer.from(encodeBatch(original)).includes(Buffer.from(encoded)))
-    assert.equal(original.parcels, undefined, 'the frame that they came in is let go of')
-    assert.deepEqual(bare(decodeBatch(encodeBatch(original))), bare({ ...original, parcels: undefined }))
+    assert.equal(original.chunks, undefined, 'the frame that they came in is let go of')
+    assert.deepEqual(bare(decodeBatch(encodeBatch(original))), bare({ ...original, chunks: undefined }))
     assert.deepEqual(bare(original.encoded?.read().requests), bare(original.requests))
   })
 

@@ -84,13 +84,13 @@ describe('connectZooKeeper against the gateway', () => {
   it('treats its session lease as expired as soon as the process resumes from a stall longer than the session timeout', async () => {
     await using gateway = await served()
     const clock = new SleepyClock()
-    const door = zooKeeperConnector({
+    const sessionFactory = zooKeeperConnector({
       servers: [{ host: '127.0.0.1', port: gateway.port }],
       clock,
       entropy,
       tls: undefined,
     })
-    const options = { door, clock, entropy, timeoutMs: 4_000, requestTimeoutMs: 4_000 }
+    const options = { sessionFactory, clock, entropy, timeoutMs: 4_000, requestTimeoutMs: 4_000 }
     const session = new Session(options, codecOf('view'))
     await until('the session is open', () => session.state === 'connected')
     await session.exists('/')

@@ -11,12 +11,12 @@ export class ServesSoundState implements Invariant {
   readonly #since = new Map<string, number>()
 
   onStep({ options, members }: CoreWorld, member: SimMember): void {
-    const { standing, reason, serving } = member.status ?? {}
-    if (standing !== 'sound' && serving === true) {
-      throw new Violation('ServesSoundState', `${member.name} serves, and knows that its state is ${standing}`)
+    const { health, reason, serving } = member.status ?? {}
+    if (health !== 'sound' && serving === true) {
+      throw new Violation('ServesSoundState', `${member.name} serves, and knows that its state is ${health}`)
     }
-    if (standing !== 'sound' && standing !== undefined && members.every(({ mayDiverge }) => !mayDiverge)) {
-      throw new Violation('ServesSoundState', `${member.name} is taken for ${standing}: ${reason}`)
+    if (health !== 'sound' && health !== undefined && members.every(({ mayDiverge }) => !mayDiverge)) {
+      throw new Violation('ServesSoundState', `${member.name} is taken for ${health}: ${reason}`)
     }
     if (!member.mayDiverge) return
     if (!member.isDiverged || member.status?.serving !== true) {

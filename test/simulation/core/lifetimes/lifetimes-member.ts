@@ -51,8 +51,8 @@ export class LifetimesMember extends VirtualMember {
     this.started = how
     this.refusal = undefined
     const { founders, restoration } = how
-    const { wish } = this.spec
-    this.boot(() => ({ ...this.#world.options, founders: [...founders].sort(), wish, restoration }))
+    const { preferredRole } = this.spec
+    this.boot(() => ({ ...this.#world.options, founders: [...founders].sort(), preferredRole, restoration }))
     this.#world.trace(this, `starts as ${this.id}, founders [${founders.join()}]`)
     this.receive({ type: 'tick', lateMs: 0 })
   }

@@ -31,7 +31,7 @@ const dialMs = 60
 
 export class LifetimesWorld extends VirtualWorld {
   readonly members: readonly LifetimesMember[]
-  readonly options: Omit<PeerOptions, 'founders' | 'wish'>
+  readonly options: Omit<PeerOptions, 'founders' | 'preferredRole'>
   readonly #ensembles = new Map<string, Ensemble>()
   /** The ensembles in order of their first activity. Only the last may be live. */
   readonly alive: string[] = []

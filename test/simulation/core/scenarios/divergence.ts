@@ -38,7 +38,7 @@ function doubtful(
   world.runFor(100)
   letDiverge(world, wrong, leader)
   afterwards(wrong)
-  assert.ok(world.runFor(3000, () => [leader, wrong].every(({ status }) => status?.standing === 'doubtful')))
+  assert.ok(world.runFor(3000, () => [leader, wrong].every(({ status }) => status?.health === 'doubtful')))
   return { world, leader, wrong, gone }
 }
 
@@ -64,7 +64,7 @@ function doubtfulBeyondLog(seed: number): ReturnType<typeof doubtful> {
   world.runFor(1000)
   writeAt(world, leader, 5)
   leader.host.write({ type: 'setData', path: hiddenFault, data: new Uint8Array(1), version: -1 })
-  assert.ok(world.runFor(3000, () => [leader, wrong].every(({ status }) => status?.standing === 'doubtful')))
+  assert.ok(world.runFor(3000, () => [leader, wrong].every(({ status }) => status?.health === 'doubtful')))
   return { world, leader, wrong, gone }
 }
 
@@ -102,12 +102,12 @@ export const divergence: readonly Scenario[] = [
         world.network.hold(leader, wrong, 'snapshot')
         wrong.diverge()
         writeAt(world, sound, 1)
-        assert.ok(world.runFor(2000, () => wrong.status?.standing === 'diverged'))
+        assert.ok(world.runFor(2000, () => wrong.status?.health === 'diverged'))
         leader.crash()
         // `wrong` would win a tie by its id.
         const hasTie = wrong.peer?.zab.log.last === sound.peer?.zab.log.last && wrong.id > sound.id
         assert.ok(world.runFor(10_000, () => world.leader !== undefined))
-        if (hasTie && wrong.status?.standing === 'diverged') {
+        if (hasTie && wrong.status?.health === 'diverged') {
           reached += 1
           assert.equal(world.leader, sound)
         }
@@ -140,7 +140,7 @@ export const divergence: readonly Scenario[] = [
       world.network.hold(leader, wrong, 'snapshot')
       wrong.diverge()
       writeAt(world, leader, 2)
-      assert.ok(world.runFor(2000, () => wrong.status?.standing === 'diverged'))
+      assert.ok(world.runFor(2000, () => wrong.status?.health === 'diverged'))
       const acknowledged = leader.lastDelivered
       leader.crash()
       assert.ok(world.runFor(10_000, () => world.isServing()))
@@ -197,7 +197,7 @@ export const divergence: readonly Scenario[] = [
       const { world, leader, wrong, gone } = doubtful(seed, (one) => one.checkpoint())
       restartEmpty(leader)
       gone.start()
-      assert.ok(world.runFor(5000, () => gone.status?.standing === 'doubtful'))
+      assert.ok(world.runFor(5000, () => gone.status?.health === 'doubtful'))
       for (let ms = 0; ms < 10_000; ms += 10) {
         world.runFor(10)
         assert.ok(world.members.every(({ status }) => status?.serving !== true))
@@ -265,7 +265,7 @@ export const divergence: readonly Scenario[] = [
       world.network.hold(leader, wrong, 'snapshot')
       wrong.diverge()
       writeAt(world, leader, 1)
-      assert.ok(world.runFor(2000, () => wrong.status?.standing === 'diverged'))
+      assert.ok(world.runFor(2000, () => wrong.status?.health === 'diverged'))
       for (const one of [leader, right]) one.crash()
       // The member never received the verdict that its state matches the majority.
       right.disk.image.doubtedAt = right.disk.image.lastZxid
@@ -333,7 +333,7 @@ export const divergence: readonly Scenario[] = [
     play() {
       // Without a store, the observer cannot rebuild its own state.
       const specs = specsOf(3, 1, (index) => index < 3).map((spec) =>
-        spec.founders.length > 0 ? spec : { ...spec, wish: 'observer' as const },
+        spec.founders.length > 0 ? spec : { ...spec, preferredRole: 'observer' as const },
       )
       const [world, leader] = serving(specs, { seed: 1, chunkBytesMax: 100 })
       const observer = world.members.at(-1) as SimMember
@@ -347,7 +347,7 @@ export const divergence: readonly Scenario[] = [
       observer.pause()
       wrong.diverge()
       submitAt(world, leader, 1)
-      assert.ok(world.runFor(3000, () => leader.status?.standing === 'doubtful'))
+      assert.ok(world.runFor(3000, () => leader.status?.health === 'doubtful'))
       observer.resume()
       gone.start()
       assert.ok(world.runFor(20_000, () => world.isServing(world.members)))
@@ -363,12 +363,12 @@ export const divergence: readonly Scenario[] = [
       world.network.hold(leader, first, 'snapshot')
       first.diverge()
       writeAt(world, second, 1)
-      assert.ok(world.runFor(2000, () => first.status?.standing === 'diverged'))
+      assert.ok(world.runFor(2000, () => first.status?.health === 'diverged'))
       second.diverge()
       writeAt(world, leader, 1)
       // All three states differ, so no member can tell which state is correct.
-      assert.ok(world.runFor(3000, () => leader.status?.standing !== 'sound'))
-      assert.equal(leader.status?.standing, 'doubtful')
+      assert.ok(world.runFor(3000, () => leader.status?.health !== 'sound'))
+      assert.equal(leader.status?.health, 'doubtful')
     }),
   },
   {
@@ -393,7 +393,7 @@ export const divergence: readonly Scenario[] = [
     mutants: ['Z19'],
     play() {
       const specs = durable(3, 4).map((spec) =>
-        spec.founders.length > 0 ? spec : { ...spec, wish: 'observer' as const },
+        spec.founders.length > 0 ? spec : { ...spec, preferredRole: 'observer' as const },
       )
       const world = worldOf(specs, { seed: 1 })
       const leader = startFounders(world, 3)
@@ -403,7 +403,7 @@ export const divergence: readonly Scenario[] = [
       writeAt(world, leader, 2)
       for (const observer of observers) observer.diverge()
       writeAt(world, leader, 1)
-      const isSound = ({ status }: SimMember): boolean => status?.standing === 'sound'
+      const isSound = ({ status }: SimMember): boolean => status?.health === 'sound'
       for (let ms = 0; ms < 3000; ms += 10) {
         world.runFor(10)
         assert.ok(voters.every(isSound))

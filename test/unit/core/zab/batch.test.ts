@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { SessionId } from '../../../../lib/core/tree/session-id.ts'
-import { batchChangesMax, type LogRequest, type Parcel, parcelsOf } from '../../../../lib/core/zab/batch.ts'
+import { batchChangesMax, type LogRequest, type RequestChunk, splitIntoChunks } from '../../../../lib/core/zab/batch.ts'
 
 const write = (data: Uint8Array): LogRequest => ({
   type: 'write',
@@ -13,21 +13,21 @@ const write = (data: Uint8Array): LogRequest => ({
 const small = write(new Uint8Array(0))
 const large = write(new Uint8Array(1000))
 
-const sizes = (parcels: readonly Parcel[]): number[] => parcels.map(({ requests }) => requests.length)
+const sizes = (chunks: readonly RequestChunk[]): number[] => chunks.map(({ requests }) => requests.length)
 
-describe('splitting requests into batches (parcelsOf)', () => {
+describe('splitting requests into batches (splitIntoChunks)', () => {
   it('does not split requests that fit in one batch', () => {
     const requests = Array.from({ length: batchChangesMax }, () => small)
-    const [parcel] = parcelsOf(requests, 1e9, () => 1)
-    assert.equal(parcel?.requests, requests)
+    const [chunk] = splitIntoChunks(requests, 1e9, () => 1)
+    assert.equal(chunk?.requests, requests)
     assert.deepEqual(
-      parcelsOf([], 1e9, () => 1),
+      splitIntoChunks([], 1e9, () => 1),
       [],
     )
   })
 
   it('starts a new batch once the byte limit is reached', () => {
-    assert.deepEqual(sizes(parcelsOf([large, large, large, small], 1500, () => 1)), [2, 2])
+    assert.deepEqual(sizes(splitIntoChunks([large, large, large, small], 1500, () => 1)), [2, 2])
   })
 
   it('starts a new batch before the limit on state changes is exceeded', () => {
@@ -36,12 +36,12 @@ describe('splitting requests into batches (parcelsOf)', () => {
       [large, batchChangesMax - 1],
     ])
     const changesOf = (request: LogRequest): number => changes.get(request) ?? 0
-    assert.deepEqual(sizes(parcelsOf([small, large, small, small, large, large], 1e9, changesOf)), [2, 2, 1, 1])
+    assert.deepEqual(sizes(splitIntoChunks([small, large, small, small, large, large], 1e9, changesOf)), [2, 2, 1, 1])
   })
 
   it('puts an oversized request in a batch of its own', () => {
     assert.deepEqual(
-      sizes(parcelsOf([small, large, small], 1e9, (request) => (request === large ? 1e6 : 1))),
+      sizes(splitIntoChunks([small, large, small], 1e9, (request) => (request === large ? 1e6 : 1))),
       [1, 1, 1],
     )
   })

@@ -202,7 +202,7 @@ describe('a topic', () => {
     assert.deepEqual(received, ['only'])
     await assert.rejects(
       topic.subscribe(() => {}, { from: 1 as never }),
-      /not a zxid/,
+      /a zxid must be a bigint/,
     )
     await assert.rejects(
       topic.subscribe(() => {}, { recursive: 'yes' as never }),

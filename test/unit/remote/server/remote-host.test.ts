@@ -19,8 +19,8 @@ function connectorOf(host: RemoteHost, { clock }: Coord['hosting']) {
     return portChannel(port2)
   }
   return (requestTimeoutMs: number) => {
-    const door = new RemoteConnector({ clock, entropy, dial })
-    const renewing = new RenewingSession({ door, clock, entropy, timeoutMs: 10_000, requestTimeoutMs })
+    const sessionFactory = new RemoteConnector({ clock, entropy, dial })
+    const renewing = new RenewingSession({ sessionFactory, clock, entropy, timeoutMs: 10_000, requestTimeoutMs })
     return new Client(renewing, '', codecOf('view') as ValueCodec<Uint8Array>)
   }
 }
