@@ -8,7 +8,7 @@ packages_of() {
   case $1 in
     test) echo procps prometheus ;;
     simulation | benchmarks | integration | interop | package)
-      echo bsdutils procps util-linux systemd openssl iproute2 prometheus nginx haproxy caddy redis-server postgresql \
+      echo bsdutils procps util-linux systemd openssl iproute2 prometheus nginx haproxy caddy redis-server postgresql pgbouncer \
         zookeeper default-jdk-headless python3-kazoo libcurator-recipes-java libcurator-test-java libzookeeper-java \
         cmake make g++ etcd-server chromium
       if [[ -n $CI_FULL ]]; then echo clickhouse-server patroni python3-tooz; fi

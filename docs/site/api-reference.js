@@ -1,15 +1,15 @@
 /** Generates the API reference of every entry point in package.json from the library's doc comments. */
+
 import { join, relative } from 'node:path'
+// biome-ignore lint/correctness/noUndeclaredDependencies: the site already needs the repository's own packages.
+import { tsImport } from 'tsx/esm/api'
 import { Application, Converter, ReflectionKind } from 'typedoc'
-import { generated, manifest, root } from './repository.js'
+import { generated, root } from './repository.js'
+
+const { listEntryPoints } = await tsImport('../../scripts/entry-points.ts', import.meta.url)
 
 /** Maps the source file of each entry point to the name that applications import. */
-const entryPoints = new Map(
-  Object.entries(manifest.exports).flatMap(([subpath, targets]) => {
-    const [, source] = /"\.\/dist\/([^"]+)\.d\.ts"/.exec(JSON.stringify(targets)) ?? []
-    return source === undefined ? [] : [[`${source}.ts`, manifest.name + subpath.slice(1)]]
-  }),
-)
+const entryPoints = new Map(listEntryPoints(root).map(({ source, specifier }) => [source, specifier]))
 
 /** Lets a doc comment link to any public name, such as `CoordError`, even if its file does not import that name. */
 function resolveLinksAcrossEntryPoints(project) {

@@ -1,7 +1,8 @@
 /** Finds the public exports of a package in its TypeScript sources. */
-import { readFileSync } from 'node:fs'
+
 import { join } from 'node:path'
 import ts from 'typescript-5.9'
+import { listEntryPoints } from '../entry-points.ts'
 
 export interface PublicExport {
   /** The key in the `exports` field of package.json. */
@@ -18,11 +19,6 @@ export interface PublicApi {
   readonly program: ts.Program
   readonly entryPoints: readonly string[]
   readonly exports: readonly PublicExport[]
-}
-
-interface Conditions {
-  readonly default: string
-  readonly node?: Conditions
 }
 
 /** Searches all leading comments, as the compiler's `stripInternal` does. */
@@ -68,22 +64,19 @@ function exportsOf(program: ts.Program, entryPoint: string, file: string): Publi
   })
 }
 
-/** Loads the package in the directory `root`. The source of `./dist/x.js` is `x.ts`. */
+/** Loads the package in the directory `root`. */
 export function loadPublicApi(root: string): PublicApi {
-  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    exports: Record<string, string | Conditions>
-  }
-  const sources = Object.entries(manifest.exports).flatMap(([entryPoint, target]) => {
-    if (typeof target === 'string') return []
-    return [{ entryPoint, file: join(root, (target.node ?? target).default.replace(/^\.\/dist\/(.*)\.js$/, '$1.ts')) }]
-  })
+  const sources = listEntryPoints(root).map(({ subpath, source }) => ({
+    entryPoint: subpath,
+    file: join(root, source),
+  }))
   const program = createProgram(
     root,
     sources.map(({ file }) => file),
   )
   return {
     program,
-    entryPoints: Object.keys(manifest.exports),
+    entryPoints: [...sources.map(({ entryPoint }) => entryPoint), './package.json'],
     exports: sources.flatMap(({ entryPoint, file }) => exportsOf(program, entryPoint, file)),
   }
 }

@@ -3,10 +3,12 @@
  * checkout of that release in which `npm ci` has run. The archive contains the ES modules and declarations that are
  * reachable from the entry points.
  */
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { brotliCompressSync, constants } from 'node:zlib'
+import { listEntryPoints } from '../../scripts/entry-points.ts'
 
 const [, , folder = '.', release = ''] = process.argv
 const files = new Map<string, string>()
@@ -25,8 +27,7 @@ files.set('package.json', readFileSync(join(folder, 'package.json'), 'utf8'))
 const isModule = (path: string): boolean => path.endsWith('.js') && !path.startsWith('browser')
 for (const path of readdirSync(join(folder, 'dist'), { recursive: true, encoding: 'utf8' }))
   if (isModule(path)) add(join('dist', path))
-const { exports } = JSON.parse(files.get('package.json') ?? '') as { exports: object }
-for (const [, path = ''] of JSON.stringify(exports).matchAll(/"\.\/([^"]*\.d\.ts)"/g)) add(path)
+for (const { source } of listEntryPoints(folder)) add(join('dist', source.replace(/\.ts$/, '.d.ts')))
 
 const target = fileURLToPath(new URL(`${release}/`, import.meta.url))
 mkdirSync(target, { recursive: true })

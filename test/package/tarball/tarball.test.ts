@@ -2,12 +2,14 @@
  * Tests the package as published: packs it, installs it in an empty folder, checks its files, loads every entry point
  * in each module system, and runs a program in each. Every program must exit on its own.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, posix, relative } from 'node:path'
 import { build } from 'esbuild'
+import { listEntryPoints } from '../../../scripts/entry-points.ts'
 import { installPacked } from '../../support/install.ts'
 import { linkedFiles } from '../../support/markdown-links.ts'
 
@@ -36,9 +38,7 @@ function checkLinks(): void {
 
 /** Follows the relative imports from each entry point's declaration file. Reading a missing file fails the test. */
 function checkDeclarations(): void {
-  const { exports } = JSON.parse(textOf('package.json')) as { exports: object }
-  const entries = [...JSON.stringify(exports).matchAll(/"\.\/([^"]+\.d\.ts)"/g)]
-  const reached = new Set(entries.map(([, file = '']) => file))
+  const reached = new Set(listEntryPoints().map(({ source }) => `dist/${source.replace(/\.ts$/, '.d.ts')}`))
   for (const file of reached)
     for (const [, specifier = ''] of textOf(file).matchAll(/(?:from |import |import\()['"](\.[^'"]*)\.[jt]s['"]/g))
       reached.add(posix.join(posix.dirname(file), `${specifier}.d.ts`))
@@ -86,9 +86,7 @@ const moduleSystems = {
 }
 
 function loadEntries(): void {
-  const manifest = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')) as { exports: object }
-  const names = Object.keys(manifest.exports).map((entry) => entry.replace('.', 'embedded-coord'))
-  const entries = names.filter((name) => name !== 'embedded-coord/package.json')
+  const entries = listEntryPoints().map(({ specifier }) => specifier)
   for (const [system, options] of Object.entries(moduleSystems)) {
     const load =
       system === 'import' ? (name: string) => `await import('${name}')` : (name: string) => `require('${name}')`

@@ -2,10 +2,12 @@
  * Tests the public types by compiling every program in this folder against the packed package, with the oldest and
  * newest supported TypeScript versions. Lines that must not compile are marked with `@ts-expect-error`.
  */
+
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { listEntryPoints } from '../../../scripts/entry-points.ts'
 import { installPacked } from '../../support/install.ts'
 
 const common = {
@@ -44,12 +46,8 @@ const { devDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as 
   devDependencies: Record<string, string>
 }
 /** Writes a program that imports every public entry point, in both module systems. */
-function importEveryEntry(installed: string, project: string): void {
-  const manifest = readFileSync(join(installed, 'node_modules/embedded-coord/package.json'), 'utf8')
-  const { exports } = JSON.parse(manifest) as { exports: object }
-  const lines = Object.keys(exports)
-    .filter((entry) => entry !== './package.json')
-    .map((entry, index) => `export * as entry${index} from '${entry.replace('.', 'embedded-coord')}'`)
+function importEveryEntry(project: string): void {
+  const lines = listEntryPoints().map(({ specifier }, index) => `export * as entry${index} from '${specifier}'`)
   for (const extension of ['ts', 'cts']) writeFileSync(join(project, `every-entry.${extension}`), lines.join('\n'))
 }
 
@@ -64,7 +62,7 @@ describe('the public types', () => {
     for (const { folder, compilerOptions } of projects) {
       const project = join(installed, folder)
       cpSync(join(import.meta.dirname, folder), project, { recursive: true })
-      importEveryEntry(installed, project)
+      importEveryEntry(project)
       writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
     }
     // Programs written against released versions must still compile.

@@ -2,22 +2,13 @@
  * Runs documentation programs as users would paste them: as JavaScript files in a folder that contains only the
  * package.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { listEntryPoints } from '../../../scripts/entry-points.ts'
 import { Bundle } from '../../support/bundle.ts'
 import { root } from './pages.ts'
-
-/** The source file of each entry point, keyed by its name in `exports`. */
-function entries(): ReadonlyMap<string, string> {
-  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { exports: object }
-  const found = new Map<string, string>()
-  for (const [name, targets] of Object.entries(exports)) {
-    const [, source] = /"\.\/dist\/((?:lib|adapters)\/[^"]+)\.js"/.exec(JSON.stringify(targets)) ?? []
-    if (source !== undefined) found.set(name, `${source}.ts`)
-  }
-  return found
-}
 
 export class EmptyFolder implements Disposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'embedded-coord-pasted-'))
@@ -29,7 +20,7 @@ export class EmptyFolder implements Disposable {
 
   /** Creates a folder with the package built from the sources and laid out as `npm install` would. */
   static async withPackage(): Promise<EmptyFolder> {
-    const sources = entries()
+    const sources = new Map(listEntryPoints(root).map(({ subpath, source }) => [subpath, source]))
     const bundle = await Bundle.of([...sources.values()])
     const exports = Object.fromEntries(
       [...sources].map(([name, source]) => [name, `./${source.replace(/\.ts$/, '.mjs')}`]),

@@ -1,25 +1,16 @@
 /** The reverse import graph, which shows the files that a change may break. */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
+import { listEntryPoints } from '../../../scripts/entry-points.ts'
 
 const folders = ['lib', 'adapters', 'test', 'examples', 'benchmarks', 'scripts']
 /** Matches runtime imports only. Type imports are erased, and `npm run check` covers them. */
 const importing = /^(?:import|export) (?!type\b)(?:[^'"]*? from )?'([^']+)'|\bimport\('([^']+)'\)/gm
 
-/** The source file of each entry point, for tests that import the package by name. */
-function sourcesOfEntries(): ReadonlyMap<string, string> {
-  const { exports } = JSON.parse(readFileSync('package.json', 'utf8')) as { exports: Readonly<Record<string, unknown>> }
-  return new Map(
-    Object.entries(exports).flatMap(([name, target]) => {
-      const [, source] = /"\.\/dist\/([^"]*)\.d\.ts"/.exec(JSON.stringify(target)) ?? []
-      return source === undefined ? [] : [[name.replace('.', 'embedded-coord'), `${source}.ts`] as const]
-    }),
-  )
-}
-
 /** Maps each file to the files that import it at runtime. */
 export function importersOfAll(): ReadonlyMap<string, readonly string[]> {
-  const entries = sourcesOfEntries()
+  const entries = new Map(listEntryPoints().map(({ specifier, source }) => [specifier, source]))
   const importers = new Map<string, string[]>()
   for (const folder of folders)
     for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
