@@ -121,6 +121,20 @@ describe('the in-memory replication log', () => {
     assert.equal(log.entriesAfter(zxidOf(1, 5)), 2)
   })
 
+  it('reports the clock of its last batch after appends, truncations and resets', () => {
+    const log = new Log(zxidZero, { entries: 6, bytes: 1e9 })
+    for (const counter of [1, 2, 3]) log.append({ ...batchOf(log.last, zxidOf(1, counter)), clockMs: 100 * counter })
+    assert.equal(log.clockMs, 300)
+    log.truncateAfter(zxidOf(1, 2))
+    assert.equal(log.clockMs, 200)
+    const rebuilt = new Log(zxidOf(1, 1), { entries: 6, bytes: 1e9 })
+    assert.equal(rebuilt.clockMs, 0)
+    rebuilt.inherit(log)
+    assert.equal(rebuilt.clockMs, 100)
+    log.reset(zxidOf(2, 1))
+    assert.equal(log.clockMs, 0)
+  })
+
   it('copies applied batches from network frames into reusable memory blocks', () => {
     const log = new Log(zxidZero, { entries: 10, bytes: 0x1_0000 })
     const frame = new Uint8Array(2000)
