@@ -10,7 +10,6 @@
  */
 
 import { epochOf, type Zxid } from '../../base/zxid.ts'
-import type { Batch } from './batch.ts'
 
 /**
  * A lower bound on the replicated log clock: during `epoch`, the log clock is at least `aheadMs` ahead of this
@@ -22,30 +21,44 @@ export interface ClockBound {
 }
 
 /**
- * The member persists its lower bound on the replicated log clock only when the bound has changed by at least this many
- * milliseconds. The persisted bound can therefore be too high by this amount, which is subtracted when the bound is
- * loaded.
+ * The member persists its bound only when the stored bound may be off by this many milliseconds. This amount is
+ * subtracted when the bound is loaded.
  */
 const toleranceMs = 100
+
+/**
+ * The error that a stored bound is assumed to gain per millisecond. It advances with the machine's uptime, which may
+ * run faster than this process's clock. Without a refresh, the difference would accumulate over a whole term and move
+ * the log clock forward at the next restart. The value is far above real drift, and costs one small value per second in
+ * a write that happens anyway.
+ */
+const driftMax = 0.1
 
 export class LogClock {
   #bound: ClockBound | undefined
   /** The most recently persisted lower bound on the log clock. */
   #stored: ClockBound | undefined
+  #storedAt = 0
 
   constructor(stored: ClockBound | undefined) {
     this.#bound = stored && { ...stored, aheadMs: stored.aheadMs - toleranceMs }
   }
 
-  /** Updates the bound from a new batch. Returns the bound if it should be persisted. */
-  note({ first, clockMs }: Batch, now: number): ClockBound | undefined {
-    // Always recompute the lower bound on the log clock from the latest batch. The local clock and the leader's clock
-    // drift apart, so a bound from an older batch would become inaccurate over a long leadership term.
-    const bound = { epoch: epochOf(first), aheadMs: clockMs - now }
+  /**
+   * Updates the bound from the log clock of the batch or snapshot at `zxid`, with which the log now ends. Returns the
+   * bound if it should be persisted.
+   */
+  note(zxid: Zxid, clockMs: number, now: number): ClockBound | undefined {
+    // Always replace the bound. The local clock and the leader's clock drift apart, so a bound from an older entry
+    // would become inaccurate over a long leadership term.
+    const bound = { epoch: epochOf(zxid), aheadMs: clockMs - now }
     this.#bound = bound
-    const stored = this.#stored
-    if (stored?.epoch === bound.epoch && Math.abs(bound.aheadMs - stored.aheadMs) < toleranceMs) return undefined
+    if (this.#stored?.epoch === bound.epoch) {
+      const errorMs = Math.abs(bound.aheadMs - this.#stored.aheadMs) + (now - this.#storedAt) * driftMax
+      if (errorMs < toleranceMs) return undefined
+    }
     this.#stored = bound
+    this.#storedAt = now
     return bound
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, performAt, restart, serving, startFounders, submitAt, worldOf, writeAt } from '../stage.ts'
+import { durable, isolate, performAt, restart, serving, startFounders, submitAt, worldOf, writeAt } from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
@@ -180,5 +180,24 @@ export const snapshots: readonly Scenario[] = [
       assert.ok(world.runFor(60_000, () => world.isServing(world.members)))
       assert.ok(world.now - begun > 2 * world.options.timing.syncLimitMs, `${world.now - begun} ms`)
     },
+  },
+  {
+    title: 'a member that catches up by snapshot and then leads does not add its own clock drift to the log clock',
+    play: forSeeds(8, (seed) => {
+      const [world, leader, late, other] = serving(durable(3), { seed, tail: noTail, drift: 0.05 })
+      writeAt(world, leader)
+      isolate(world, late)
+      world.runFor(20_000)
+      writeAt(world, other, 3)
+      const [before, since] = [other.peer?.zab.machine.clockMs as number, world.now]
+      world.network.heal()
+      assert.ok(world.runFor(5000, () => world.isServing()))
+      world.runFor(100)
+      leader.ask({ kind: 'transfer', name: late.name })
+      assert.ok(world.runFor(5000, () => world.leader === late && world.isServing()))
+      writeAt(world, other)
+      const aheadMs = (other.peer?.zab.machine.clockMs as number) - before - (world.now - since)
+      assert.ok(aheadMs < 100, `the log clock is ${aheadMs} ms early`)
+    }),
   },
 ]
