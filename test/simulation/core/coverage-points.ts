@@ -88,6 +88,8 @@ export const defences: Readonly<Record<string, string>> = {
     'test/behaviour/ensembles/damaged-store.test.ts: makes a member rejoin under a new id when its store has lost entries that it acknowledged',
   'store.behind':
     'scenarios/hanging-stores.ts: a member whose store falls far behind abandons its role unless it is needed for a quorum',
+  'store.hangsInPartition':
+    'scenarios/hanging-stores.ts: a leader whose store hangs yields to a quorum that only its follower can reach',
   'sync.snapshotDoubted':
     'scenarios/divergence.ts: a snapshot of an already corrupt state does not outvote the correct state',
   'sync.wantSnapshot':

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { MembershipOutcome } from '../../../../lib/core/zab/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, epochIn, restart, serving, submitAt, writeAt } from '../stage.ts'
+import { durable, epochIn, isolate, restart, serving, submitAt, writeAt } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -68,6 +68,51 @@ export const hangingStores: readonly Scenario[] = [
       assert.ok(world.runFor(20_000, () => world.isServing([first, other])))
       settle(world)
     }),
+  },
+  {
+    origin: 'found by the core simulation',
+    title: 'a leader whose store hangs yields to a quorum that only its follower can reach',
+    play: forSeeds(6, (seed) => {
+      const [world, leader, between, cutOff] = serving(durable(3), { seed })
+      writeAt(world, between)
+      isolate(world, cutOff, [leader])
+      leader.diskStalledUntil = world.now + 4 * slowMs
+      submitAt(world, between, 1)
+      assert.ok(world.runFor(10_000, () => !between.host.isWaiting && world.isServing([between, cutOff])))
+      assert.ok(world.marks.has('store.hangsInPartition'))
+      writeAt(world, cutOff)
+    }),
+  },
+  {
+    title: 'a leader whose store hangs stays while its followers form a quorum, although a voter cannot reach it',
+    play() {
+      const [world, leader, first, second, third, cutOff] = serving(durable(5))
+      writeAt(world, first)
+      // No follower reaches every member, so leadership is not transferred either.
+      isolate(world, cutOff, [leader, second, third])
+      isolate(world, first, [second])
+      const epoch = epochIn(world)
+      leader.diskStalledUntil = world.now + slowMs
+      for (let round = 0; round < 5; round += 1) {
+        writeAt(world, first)
+        world.runFor(3000)
+      }
+      assert.equal(epochIn(world), epoch)
+    },
+  },
+  {
+    title: 'a leader whose store hangs stays if only an observer cannot reach it',
+    play() {
+      const [world, leader, ...rest] = serving(durable(3, 1), { seats: 3 })
+      const observer = world.member('d')
+      const [follower, gone] = rest.filter((member) => member !== observer) as [SimMember, SimMember]
+      writeAt(world, follower)
+      gone.crash()
+      isolate(world, observer, [leader])
+      leader.diskStalledUntil = world.now + slowMs
+      submitAt(world, follower, 1)
+      assert.ok(!world.runFor(15_000, () => !world.isServing([leader, follower])))
+    },
   },
   {
     origin: 'found by the seeded world',
