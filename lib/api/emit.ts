@@ -3,15 +3,12 @@
 import type { EventEmitter } from 'node:events'
 import { emitWarning, inContext } from '../base/ambient.ts'
 import { callListener } from '../base/call-listener.ts'
+import { stackOfError, textOfError } from './error-text.ts'
 
-/** Converts a thrown value to a string. Never throws. */
-export function textOfError(error: unknown): string {
-  try {
-    return String(error)
-  } catch {
-    return `a thrown ${typeof error} that cannot be converted to a string`
-  }
-}
+export { textOfError }
+
+/** The maximum length of the stack traces in a warning. */
+const detailLengthMax = 16_000
 
 /**
  * Wraps a callback that the application passed as an option, such as `onWaiting`. The callback runs in the async
@@ -46,7 +43,7 @@ export function emitFailure(
 
 /** Emits a process warning for a background error that no caller or listener would otherwise see. */
 export function warnOf(description: string, error: unknown): void {
-  const detail = error instanceof Error && typeof error.stack === 'string' ? error.stack : textOfError(error)
+  const detail = stackOfError(error, detailLengthMax) ?? textOfError(error)
   emitWarning(description, detail)
 }
 

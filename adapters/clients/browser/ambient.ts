@@ -7,6 +7,8 @@ export const inContext = <F>(callback: F): F => callback
 /** Browsers expose no process id, so this is a placeholder. */
 export const processId = 0
 
+export const describeValue = (value: object): string => JSON.stringify(value)
+
 export const emitWarning = (text: string, detail?: string): void =>
   // biome-ignore lint/suspicious/noConsole: a page has no other place for warnings.
   globalThis.console.warn(detail === undefined ? text : `${text}\n${detail}`)
