@@ -2,13 +2,15 @@
  * Interoperability scenarios for each recipe between two processes, which may run different releases. `one` starts an
  * exchange and `other` continues it.
  */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { promisify } from 'node:util'
 import { sessionStore } from '../../adapters/session-store/index.ts'
 import type { Client } from '../../lib/index.ts'
-import type { Held, Schedule } from '../../lib/recipes/index.ts'
+import type { Held, Schedule, Worker } from '../../lib/recipes/index.ts'
 import { until } from '../integration/sockets/fixture.ts'
+import { lastRelease, releasesSince } from './build.ts'
 
 type Exchange = (one: Client<unknown>, other: Client<unknown>) => Promise<void>
 
@@ -359,13 +361,44 @@ const exchanges: Readonly<Record<string, Exchange>> = {
     const did = await Promise.all([one, other].map((client) => client.runOnce('migration', migrate)))
     assert.deepEqual([did.filter(Boolean).length, count], [1, 1])
   },
+
+  'key-value stores': async (one, other) => {
+    const [ours, theirs] = [one.keyValue('codes'), other.keyValue('codes')]
+    await ours.set('ann', 1234, { ttlMs: 3_600_000 })
+    assert.equal(await theirs.set('ann', 0, { ifAbsent: true }), false)
+    assert.equal(await theirs.delete('ann', { ifValue: 1234 }), 1234)
+    assert.equal(await ours.get('ann'), undefined)
+    await ours.add('visits')
+    assert.equal((await theirs.add('visits')).value, 2)
+  },
+
+  'durable steps': async (one, other) => {
+    let charges = 0
+    const work = (client: Client<unknown>): Promise<Worker<unknown>> =>
+      client.jobs('orders').work(async (_, run) => {
+        const charge = await run.step('charge', () => ++charges)
+        return [charge, await run.waitFor('approval', { timeoutMs: 3_600_000 })]
+      })
+    const first = await work(one)
+    const job = await other.jobs('orders').submit(1)
+    await until('the job waits', async () => (await job.steps()).length === 2)
+    await first.close()
+    await using _second = await work(other)
+    assert.equal(await job.send('approval', 'yes'), true)
+    assert.deepEqual(await job.result(), [1, 'yes'])
+  },
 }
 
-/** The features that were added after release 0.2.0-alpha.1. */
-const later = ['jobs', 'rate limits', 'sessions of visitors', 'topics', 'work that is done once']
+/** The features that each release added. */
+const addedIn: Readonly<Record<string, readonly string[]>> = {
+  '0.2.0-alpha.2': ['jobs', 'rate limits', 'sessions of visitors', 'topics', 'work that is done once'],
+  '0.3.0': ['key-value stores', 'durable steps'],
+}
 
 /** Returns the exchanges that `release` supports. */
 export function exchangesOf(release: string): Exchange[] {
-  const missing = release === '0.2.0-alpha.1' ? later : []
+  const missing = releasesSince(release === 'current' ? lastRelease : release)
+    .slice(1)
+    .flatMap((later) => addedIn[later] ?? [])
   return Object.entries(exchanges).flatMap(([use, exchange]) => (missing.includes(use) ? [] : exchange))
 }

@@ -9,9 +9,9 @@ import { until } from '../integration/sockets/fixture.ts'
 
 type SessionStoreOf = typeof sessions.sessionStore
 
-const bytes = (value: string): Uint8Array => new TextEncoder().encode(value)
-const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data)
-const tenYearsMs = 10 * 365 * 86_400_000
+export const bytes = (value: string): Uint8Array => new TextEncoder().encode(value)
+export const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data)
+export const tenYearsMs = 10 * 365 * 86_400_000
 const limit = { limit: 2, perMs: tenYearsMs }
 
 /** Data written `early` ends up in the store's checkpoint, and data written `late` in its log. */

@@ -3,11 +3,14 @@
  * submits and runs jobs, and reports each acknowledgement to its parent.
  *
  * Arguments: the release (`current` for these sources), name, port, all ports, directory, and optionally `thread` to
- * run the member in a worker thread.
+ * run the member in a worker thread. If the list of ports is empty, the member keeps its data in memory, and the
+ * directory holds a bootstrap lease.
  */
+
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
 import { released } from './build.ts'
+import { fileLease } from './file-lease.ts'
 
 /**
  * A message to the parent. `own` is a node that this process wrote. `shared` is the counter value that it wrote under
@@ -31,8 +34,9 @@ const report = (message: Report): void => void process.send?.(message)
 const coord = await library.joinEnsemble({
   name,
   listen: { port: Number(port) },
-  peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`),
-  storage: new library.FileStorage(folder),
+  ...(ports === ''
+    ? { bootstrap: fileLease(folder) }
+    : { peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`), storage: new library.FileStorage(folder) }),
   valueEncoding: 'json',
   requestTimeoutMs: 60_000,
   ...(place === 'thread' ? { thread: true } : {}),

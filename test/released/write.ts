@@ -1,5 +1,5 @@
 /**
- * Writes a release's stores and snapshot file, which later releases must be able to open: `npx tsx
+ * Writes a release's stores, snapshot file and lease record, which later releases must be able to open: `npx tsx
  * test/released/write.ts 0.2.0-alpha.1`. Each store comes from a killed process. Files are compressed individually,
  * because most of a log segment is empty.
  *
@@ -7,6 +7,7 @@
  * machine, run this command under `unshare --mount`, with a file that contains another UUID bind-mounted over
  * /proc/sys/kernel/random/boot_id.
  */
+
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -16,9 +17,11 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
 import type * as sessions from '../../adapters/session-store/index.ts'
-import { installed, released } from './build.ts'
+import { installed, released, releasesSince } from './build.ts'
+import { fileLease } from './file-lease.ts'
 import { fillLater, type Moment } from './later-recipes.ts'
 import { fillTree, readTree } from './tree.ts'
+import { fillWorkflows } from './workflows.ts'
 
 const [, , release = '', kind, folder = ''] = process.argv
 const releaseFolder = fileURLToPath(new URL(`${release}/`, import.meta.url))
@@ -39,7 +42,17 @@ async function writeAll(): Promise<void> {
     if (each === 'file')
       writeFileSync(join(releaseFolder, 'ensemble.snapshot.gz'), gzipSync(readFileSync(`${store}.snapshot`)))
   }
+  if (releasesSince('0.3.0').includes(release)) await writeLeaseRecord(join(temporary, 'lease'))
   rmSync(temporary, { recursive: true })
+}
+
+/** Writes the record of a running ensemble that has replaced a closed one. */
+async function writeLeaseRecord(folder: string): Promise<void> {
+  const { joinEnsemble } = await released(release)
+  const bootstrap = fileLease(folder)
+  await (await joinEnsemble({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })).close()
+  await using _ = await joinEnsemble({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })
+  writeFileSync(join(releaseFolder, 'lease-record.txt'), (await bootstrap.read(new AbortController().signal)) ?? '')
 }
 
 async function runMember(): Promise<void> {
@@ -54,6 +67,7 @@ async function runMember(): Promise<void> {
     if (!existsSync(later)) return
     const { sessionStore } = (await import(pathToFileURL(later).href)) as typeof sessions
     await fillLater(coord, sessionStore, moment)
+    if (releasesSince('0.3.0').includes(release)) await fillWorkflows(coord, moment)
   }
   await fill('early')
   await fillTree(coord)

@@ -2,11 +2,8 @@
 import assert from 'node:assert/strict'
 import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
-import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { lastRelease, released } from '../../released/build.ts'
-import { freePorts } from '../../support/free-ports.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
 import { folderFor } from '../../support/temp-folder.ts'
-import { founders, until } from '../sockets/fixture.ts'
 
 const json = { valueEncoding: 'json' } as const
 const ttlMs = 3_600_000
@@ -14,27 +11,6 @@ const ttlMs = 3_600_000
 describe('the key-value store', function () {
   this.timeout(120_000)
   const folder = folderFor('each')
-
-  it('rejects calls until every voter has been upgraded from release 0.2.0', async () => {
-    const previous = await released(lastRelease)
-    const options = founders(await freePorts(3))
-    const coords: Coord<unknown>[] = await Promise.all(options.map((each) => previous.joinEnsemble(each)))
-    try {
-      for (const [index, each] of options.entries()) {
-        if (index > 0) {
-          const added = coords[0]?.keyValue('hits').add('ann') as Promise<unknown>
-          await assert.rejects(added, { code: 'COORD_UNIMPLEMENTED', message: /0\.2\.0/ })
-        }
-        await coords[index]?.close()
-        coords[index] = await joinEnsemble(each)
-      }
-      const [first] = coords as [Coord<unknown>]
-      await until('feature level 5 is active', () => first.session.level === 5)
-      assert.equal((await first.keyValue('hits').add('ann')).value, 1)
-    } finally {
-      await Promise.all(coords.map((coord) => coord.close()))
-    }
-  })
 
   it('preserves values and TTLs across a restart and a snapshot restore', async () => {
     const [share, file] = [folder.at('share'), folder.at('backup')]

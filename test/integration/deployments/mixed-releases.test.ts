@@ -130,37 +130,6 @@ for (const [commandsOf, membersOf] of [
     await ask('lock', '/locks/ledger', '--', process.execPath, '-e', '0')
   }).timeout(timeoutMs)
 
-it(`the current CLI reports whether job and queue commands succeeded on a shared member running ${lastRelease}`, async () => {
-  using folder = new TempFolder()
-  const share = folder.at('coord')
-  await using coord = await (await released(lastRelease)).joinEnsemble({ share, valueEncoding: 'json' })
-  const mails = coord.jobs('mails')
-  await using _ = await mails.work(() => 'sent')
-  await (await mails.submit('ann', { id: 'sent' })).result()
-  await mails.submit('bob', { id: 'later', delayMs: 3_600_000 })
-  const item: string = await coord.queue('/orders').put(1)
-  for (const [line, code, text] of [
-    ['jobs invoices pause', 3, /no jobs of "invoices"/],
-    ['jobs mails pause', 0, /^paused mails/],
-    ['jobs mails pause', 0, /already paused/],
-    ['jobs mails resume', 0, /^resumed mails/],
-    ['jobs mails cancel sent', 1, /already done/],
-    ['jobs mails retry later', 1, /is waiting/],
-    ['jobs mails cancel later', 0, /cancelled: 1/],
-    ['jobs mails cancel later', 1, /already cancelled/],
-    [`queues /orders remove ${item}`, 0, /accepted/],
-    [`queues /orders remove ${item}`, 1, /nothing changed/],
-    ['can-stop', 1, /^no: no other process/],
-  ] as const) {
-    const result = await runCurrent([...line.split(' '), '--share', share], {})
-    assert.deepEqual(
-      [result.code, text.test(result.out + result.error)],
-      [code, true],
-      `${line}: ${result.out}${result.error}`,
-    )
-  }
-}).timeout(timeoutMs)
-
 it('50,000 stored jobs complete during a rolling upgrade, and no job runs twice concurrently', async () => {
   const count = 50_000
   const earlier = await releasedWithClients(lastRelease)

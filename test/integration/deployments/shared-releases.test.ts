@@ -17,16 +17,17 @@ describe('joinEnsemble with the share option', () => {
     options = { share: folder.at('coord'), valueEncoding: 'json' }
   })
 
-  it('fails if a 0.2.0-alpha.2 process hosts the shared member, without disrupting that process', async () => {
-    await using host = await legacy.joinEnsemble(options)
-    const lock = await host.lock('/locks/kept')
-    await assert.rejects(joinEnsemble(options), {
-      code: 'COORD_PROTOCOL',
-      message: /incompatible releases: .*older than 0\.2\.0.*stop all processes first/,
-    })
-    await host.create('/written', 1)
-    assert.ok(lock.held)
-  }).timeout(300_000)
+  for (const release of ['0.2.0-alpha.2', '0.2.0'])
+    it(`fails if a ${release} process hosts the shared member, without disrupting that process`, async () => {
+      await using host = await (await released(release)).joinEnsemble(options)
+      const lock = await host.lock('/locks/kept')
+      await assert.rejects(joinEnsemble(options), {
+        code: 'COORD_PROTOCOL',
+        message: /incompatible releases: .*older than 0\.3\.0.*stop all processes first/,
+      })
+      await host.create('/written', 1)
+      assert.ok(lock.held)
+    }).timeout(300_000)
 
   it('opens a store written by 0.2.0-alpha.2, after which 0.2.0-alpha.2 processes can no longer join', async () => {
     const before = await legacy.joinEnsemble(options)

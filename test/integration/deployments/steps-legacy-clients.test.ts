@@ -1,10 +1,9 @@
-/** Jobs with steps beside clients and members of release 0.2.0. */
+/** Jobs with steps beside clients of release 0.2.0. */
 import assert from 'node:assert/strict'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { lastRelease, released, releasedWithClients } from '../../released/build.ts'
-import { freePorts } from '../../support/free-ports.ts'
-import { founders, rejectsWith, until } from '../sockets/fixture.ts'
+import { releasedWithClients } from '../../released/build.ts'
+import { until } from '../sockets/fixture.ts'
 
 describe('compatibility of job steps with release 0.2.0', () => {
   it('a 0.2.0 client is never assigned a child job, and can cancel a child and retry its parent', async () => {
@@ -34,24 +33,5 @@ describe('compatibility of job steps with release 0.2.0', () => {
     await order.cancel()
     await until('the history is deleted', async () => !(await coord.exists('/jobs/orders/steps'))?.numChildren)
     assert.deepEqual([seen, charges], [['plain'], 1])
-  }).timeout(120_000)
-
-  it('run.step() and job.send() fail while any member of the ensemble still runs 0.2.0', async () => {
-    const earlier = await released(lastRelease)
-    const options = founders(await freePorts(2))
-    const [old, coord] = await Promise.all([
-      earlier.joinEnsemble({ ...options[0], valueEncoding: 'json' }),
-      joinEnsemble({ ...options[1], valueEncoding: 'json' }),
-    ])
-    try {
-      const jobs = coord.jobs('orders')
-      const worker = await jobs.work((_, run) => run.step('charge', () => 1), { attempts: 1 })
-      worker.on('failed', () => {})
-      const job = await jobs.submit(1)
-      await assert.rejects(job.result(), /durable steps need an ensemble in which every member runs release 0\.3\.0/)
-      await rejectsWith('COORD_UNIMPLEMENTED', job.send('approval'))
-    } finally {
-      await Promise.all([old.close(), coord.close()])
-    }
   }).timeout(120_000)
 })

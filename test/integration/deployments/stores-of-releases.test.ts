@@ -1,6 +1,7 @@
 /**
  * Data stored by earlier releases opens completely. Each store and snapshot fixture was written by the release itself.
  */
+
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -16,8 +17,10 @@ import type { Coord } from '../../../lib/index.ts'
 import type { Storage } from '../../../lib/ports/storage.ts'
 import { doubtIn, doubtName, encodeDoubt } from '../../../lib/runtime/store/doubt-note.ts'
 import { released, releases, releasesSince } from '../../released/build.ts'
+import { fileLease } from '../../released/file-lease.ts'
 import { laterRecipesGoOn, moments } from '../../released/later-recipes.ts'
 import { readTree } from '../../released/tree.ts'
+import { checkWorkflows } from '../../released/workflows.ts'
 import { until, World } from '../sockets/fixture.ts'
 
 const folderOf = (release: string): string => fileURLToPath(new URL(`../../released/${release}`, import.meta.url))
@@ -44,6 +47,7 @@ function expectedTree(release: string, kind: string): unknown {
 async function recipesGoOn(coord: Coord, release: string): Promise<void> {
   if (releasesSince('0.2.0-alpha.2').includes(release))
     for (const moment of moments) await laterRecipesGoOn(coord, sessionStore, moment)
+  if (releasesSince('0.3.0').includes(release)) for (const moment of moments) await checkWorkflows(coord, moment)
   const item = await coord.queue('/mails').take()
   assert.equal(text(item.value), 'first')
   await item.done()
@@ -119,6 +123,18 @@ for (const release of releases) {
         assert.equal(doubtIn(await last.open()), undefined)
         await last.close()
       })
+
+    if (releasesSince('0.3.0').includes(release))
+      it('lets a replica replace the lost ensemble that a bootstrap lease record names', async () => {
+        await using world = new World()
+        const record = readFileSync(join(folderOf(release), 'lease-record.txt'), 'utf8')
+        const { cluster, epoch } = JSON.parse(record) as { cluster: string; epoch: number }
+        const bootstrap = fileLease(world.folder())
+        await bootstrap.replace(undefined, record, new AbortController().signal)
+        const coord = await world.join({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })
+        const { clusterId, ending } = coord.member.predecessor ?? {}
+        assert.deepEqual([clusterId, ending, coord.member.epoch > epoch], [cluster, 'lost', true])
+      }).timeout(120_000)
 
     it('can be restored from a snapshot file into a new ensemble', async () => {
       await using world = new World()

@@ -1,10 +1,15 @@
 /** A rolling upgrade from the previous release, with a partial rollback, while all processes write. */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { encodeRecord } from '../../../lib/core/lease/record.ts'
+import { featureLevel } from '../../../lib/core/zab/features.ts'
+import type { Coord } from '../../../lib/index.ts'
 import { lastRelease } from '../../released/build.ts'
+import { fileLease } from '../../released/file-lease.ts'
 import type { Report } from '../../released/member.ts'
 import { built } from '../../support/bundle.ts'
 import { Children } from '../../support/children.ts'
@@ -40,6 +45,37 @@ class Member {
   }
 }
 
+function assertConsistent(all: readonly Member[]): void {
+  assert.deepEqual(
+    all.flatMap(({ reports }) => reports.flatMap(({ failed }) => failed ?? [])),
+    [],
+  )
+  const counted = all.flatMap(({ reports }) => reports.flatMap(({ shared }) => shared ?? [])).sort((a, b) => a - b)
+  assert.deepEqual(
+    counted,
+    Array.from(counted, (_, index) => index + 1),
+    'each number is counted once',
+  )
+  const held = all.flatMap(({ reports }) => reports.flatMap(({ heldMs }) => (heldMs === undefined ? [] : [heldMs])))
+  held.sort(([one], [other]) => one - other)
+  assert.ok(held.length > 0)
+  assert.deepEqual(
+    held.filter(([from], index) => from < (held[index - 1]?.[1] ?? 0)),
+    [],
+    'the lock has one holder',
+  )
+}
+
+async function assertNoWriteIsLost(coord: Coord, all: readonly Member[]): Promise<void> {
+  const own = all.flatMap(({ reports }) => reports.flatMap(({ own }) => own ?? []))
+  await coord.sync()
+  const found = new Set((await coord.getChildren('/own')).children.map((name) => `/own/${name}`))
+  assert.deepEqual(
+    own.filter((path) => !found.has(path)),
+    [],
+  )
+}
+
 describe('a rolling upgrade from the previous release under load', () => {
   it('loses no writes, fails no calls, and never grants a lock to two holders', async () => {
     await using world = new World()
@@ -70,26 +106,8 @@ describe('a rolling upgrade from the previous release under load', () => {
       for (const member of members) await member.goesOn()
     }
     for (const member of members.slice(1)) await member.end()
-    assert.deepEqual(
-      all.flatMap(({ reports }) => reports.flatMap(({ failed }) => failed ?? [])),
-      [],
-    )
-    const counted = all.flatMap(({ reports }) => reports.flatMap(({ shared }) => shared ?? [])).sort((a, b) => a - b)
-    assert.deepEqual(
-      counted,
-      Array.from(counted, (_, index) => index + 1),
-      'each number is counted once',
-    )
-    const held = all.flatMap(({ reports }) => reports.flatMap(({ heldMs }) => (heldMs === undefined ? [] : [heldMs])))
-    held.sort(([one], [other]) => one - other)
-    assert.ok(held.length > 0)
-    assert.deepEqual(
-      held.filter(([from], index) => from < (held[index - 1]?.[1] ?? 0)),
-      [],
-      'the lock has one holder',
-    )
+    assertConsistent(all)
     await children[Symbol.asyncDispose]()
-    const own = all.flatMap(({ reports }) => reports.flatMap(({ own }) => own ?? []))
     // Two stores form a quorum, so together they contain every acknowledged write.
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     const [coord] = await Promise.all(
@@ -99,12 +117,36 @@ describe('a rolling upgrade from the previous release under load', () => {
         return world.join({ name, listen: { port: ports[index] as number }, peers, storage })
       }),
     )
-    await coord?.sync()
-    const { children: names = [] } = (await coord?.getChildren('/own')) ?? {}
-    const found = new Set(names.map((name) => `/own/${name}`))
-    assert.deepEqual(
-      own.filter((path) => !found.has(path)),
-      [],
-    )
+    await assertNoWriteIsLost(coord as Coord, all)
+  }).timeout(300_000)
+
+  it('keeps the ensemble, its writes and its locks when replicas with a bootstrap lease are replaced', async () => {
+    await using world = new World()
+    const folder = world.folder()
+    await using children = new Children()
+    const all: Member[] = []
+    const start = async (build: string): Promise<Member> => {
+      const place = all.length % 3 === 1 ? 'thread' : 'process'
+      const member = new Member(children, [build, `replica-${all.length}`, '0', '', folder, place])
+      all.push(member)
+      await member.isReady()
+      return member
+    }
+    // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
+    const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 30_000, isClosed: true }
+    await fileLease(folder).replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
+    const members = [await start(lastRelease), await start(lastRelease), await start(lastRelease)]
+    // Each new replica starts before the oldest one stops, as in a Deployment. The second is a partial rollback.
+    for (const build of ['current', lastRelease, 'current', 'current', 'current']) {
+      members.push(await start(build))
+      await members.shift()?.end()
+      for (const member of members) await member.goesOn()
+    }
+    const coord = await world.join({ listen: { port: 0 }, bootstrap: fileLease(folder) })
+    await until('the feature level rises', () => coord.session.level === featureLevel)
+    for (const member of members) await member.end()
+    assertConsistent(all)
+    assert.equal(coord.member.predecessor?.clusterId, closed.cluster)
+    await assertNoWriteIsLost(coord, all)
   }).timeout(300_000)
 })

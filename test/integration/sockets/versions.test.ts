@@ -39,7 +39,7 @@ describe('a member of the current release', () => {
     }
   }).timeout(300_000)
 
-  for (const release of ['0.1.0', '0.2.0-alpha.2'])
+  for (const release of ['0.1.0', '0.2.0-alpha.2', '0.2.0'])
     it(`rejects peers that run release ${release}, but can read data that was stored by that release`, async () => {
       await using world = new World()
       const earlier = await released(release)
