@@ -1,27 +1,16 @@
 /** Selects the options to pass to the member's thread, and checks that they can be cloned. */
+import { type OptionRule, pickOptions } from '../api/join-option-scopes.ts'
 import type { JoinOptions } from '../api/join-options.ts'
 
-/** The options that stay in the main thread, because they configure the client or are callbacks. */
-const ofClient: ReadonlySet<string> = new Set<keyof JoinOptions>([
-  'thread',
-  'stallAllowanceMs',
-  'sessionTimeoutMs',
-  'namespace',
-  'valueEncoding',
-  'readOnly',
-  'recipeAcl',
-  'onProgress',
-  'onWaiting',
-  'signal',
-])
+const staysInMainThread = ({ scope, isRelayed }: OptionRule): boolean => scope === 'client' || isRelayed === true
 
 const remedy =
   "move this option to a module's default export, and set the thread option to that module's URL, for example new URL('./coord-options.js', import.meta.url)"
 
 /** Returns the options for the member's thread. Throws a `TypeError` that names any option that cannot be cloned. */
 export function movableOptions(options: JoinOptions): JoinOptions {
-  const entries = Object.entries(options).filter(([name, value]) => value !== undefined && !ofClient.has(name))
-  for (const [name, value] of entries) {
+  const movable = pickOptions(options, (rule) => !staysInMainThread(rule))
+  for (const [name, value] of Object.entries(movable)) {
     const found = unmovable(name, value)
     if (found === undefined) continue
     if (found.startsWith('listen.server')) {
@@ -31,7 +20,7 @@ export function movableOptions(options: JoinOptions): JoinOptions {
     }
     throw new TypeError(`${found} cannot be copied to another thread: ${remedy}`)
   }
-  return Object.fromEntries(entries)
+  return movable
 }
 
 /**
@@ -41,9 +30,10 @@ export function movableOptions(options: JoinOptions): JoinOptions {
 export function withExported(options: JoinOptions, exported: unknown, module: string): JoinOptions {
   if (typeof exported !== 'object' || exported === null)
     throw new TypeError(`${module} must export the options: export default { storage, transport, … }`)
+  const misplaced = pickOptions(exported, staysInMainThread)
   for (const [name, value] of Object.entries(exported)) {
     if (value === undefined) continue
-    if (ofClient.has(name))
+    if (name in misplaced)
       throw new TypeError(`${module} exports ${name}, which must be passed directly to joinEnsemble`)
     if (name in options)
       throw new TypeError(`${name} is both passed to joinEnsemble and exported by ${module}: remove one of them`)

@@ -196,7 +196,7 @@ describe('a member shared between processes', function () {
     await assert.rejects(joined({ restoreFrom: 'x' }), { name: 'TypeError', message: /either share or restoreFrom/ })
     await assert.rejects(joined({ name: 'one' }), {
       name: 'TypeError',
-      message: /name option .*unless the listen option/,
+      message: /with share, name requires listen/,
     })
     const library = new URL('../../../lib/index.ts', import.meta.url).href
     const program = `

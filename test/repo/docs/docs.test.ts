@@ -2,10 +2,12 @@
  * Checks that the documentation's lists match the code, its links resolve, and the tests that it names exist.
  * test/package/doc-examples.test.ts runs its examples.
  */
+
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { dataBytesMax, errorCodes } from 'embedded-coord'
+import { joinOptionNames } from '../../../lib/api/join-option-scopes.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { faultsIn, testsOfFaults, withTests } from './faults.ts'
 import { pages, root, textOf } from './pages.ts'
@@ -56,10 +58,7 @@ describe('docs/reference/options.md', () => {
   it('documents every option of joinEnsemble', () => {
     const [, section = ''] = textOf('docs/reference/options.md').split(/^## /m)
     const documented = [...section.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name as string)
-    const source = textOf('lib/api/join-options.ts')
-    const [, names = ''] = /const optionNames = namesOf<JoinOptions>\(\{(.*?)\}\)/s.exec(source) ?? []
-    const real = [...names.matchAll(/(\w+): true/g)].map(([, name]) => name as string)
-    assert.deepEqual(documented.sort(), real.sort())
+    assert.deepEqual(documented.sort(), joinOptionNames.toSorted())
   })
 })
 
