@@ -1,5 +1,5 @@
 /** The options of znode calls and their validation. An invalid option causes a TypeError or RangeError. */
-import { emitWarning } from '../base/ambient.ts'
+import { emitWarning } from '../base/warnings.ts'
 import type { AclEntry } from '../core/tree/acl.ts'
 import { anyVersion, type CreateMode, createModes, ttlMsMax } from '../core/tree/operation.ts'
 import type { Consistency, NodeRead, WatchEvent } from '../ports/session-link.ts'
@@ -163,6 +163,7 @@ export function warnOfOptionsAsData(path: string, data: unknown): void {
   if (!isObject(data) || !createModes.includes(data['mode'] as CreateMode)) return
   if (!Object.keys(data).every((name) => ofCreate.includes(name))) return
   emitWarning(
+    'COORD_WARN_OPTIONS_AS_DATA',
     `create(${JSON.stringify(path)}, { mode: … }) stores the options as the data of a persistent node. Pass the options as the third argument: create(path, data, options)`,
   )
 }

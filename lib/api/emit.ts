@@ -1,8 +1,9 @@
 /** Emits events to application listeners, and reports background errors that no caller is awaiting. */
 
 import type { EventEmitter } from 'node:events'
-import { emitWarning, inContext } from '../base/ambient.ts'
+import { inContext } from '../base/ambient.ts'
 import { callListener } from '../base/call-listener.ts'
+import { emitWarning, type WarningCode } from '../base/warnings.ts'
 import { stackOfError, textOfError } from './error-text.ts'
 
 export { textOfError }
@@ -23,7 +24,7 @@ export function asListener<A extends readonly unknown[]>(
 }
 
 /**
- * Emits `failed` for an error thrown by application code. If there is no listener, emits a process warning so that the
+ * Emits `failed` for an error thrown by application code. If there is no listener, emits a warning so that the
  * error is not lost. Lost locks and aborts cause no warning, because they are not application errors.
  */
 export function emitFailure(
@@ -38,13 +39,19 @@ export function emitFailure(
   }
   const { code } = (error ?? {}) as { readonly code?: unknown }
   if (code === 'COORD_LOCK_LOST' || code === 'ABORT_ERR') return
-  warnOf(`${description} failed, and no 'failed' event listener is registered`, error)
+  warnOf('COORD_WARN_UNHANDLED_FAILURE', `${description} failed, and no 'failed' event listener is registered`, error)
 }
 
-/** Emits a process warning for a background error that no caller or listener would otherwise see. */
-export function warnOf(description: string, error: unknown): void {
-  const detail = stackOfError(error, detailLengthMax) ?? textOfError(error)
-  emitWarning(description, detail)
+/** Emits a warning for a background error that no caller or listener would otherwise see. */
+export function warnOf(code: WarningCode, description: string, error: unknown): void
+export function warnOf(description: string, error: unknown): void
+export function warnOf(...args: [string, unknown, unknown?]): void {
+  const [code, description, error] = (args.length === 3 ? args : ['COORD_WARN_RETRYING', ...args]) as [
+    WarningCode,
+    string,
+    unknown,
+  ]
+  emitWarning(code, description, stackOfError(error, detailLengthMax) ?? textOfError(error))
 }
 
 /** Emits an event. A listener that throws affects neither the other listeners nor the caller. */

@@ -2,7 +2,7 @@
  * Tracks the open handles, such as locks, watches and caches, that must be closed when their client closes. Objects
  * that hold no resources are not tracked, so they can be garbage collected.
  */
-import { emitWarning } from '../base/ambient.ts'
+import { emitWarning } from '../base/warnings.ts'
 
 /**
  * The number of open handles of one class that triggers a leak warning. Reaching it usually means that the application
@@ -43,6 +43,7 @@ export class OpenHandles extends Set<AsyncDisposable> {
       if (count < openMax) continue
       this.#hasWarned = true
       emitWarning(
+        'COORD_WARN_HANDLE_LEAK',
         `${count} ${name} objects are open, which may be a leak: call close() on those that are no longer needed`,
       )
     }

@@ -3,7 +3,9 @@
  * that joined the ensemble. Messages contain only plain values, and the library never reads a message after publishing
  * it.
  */
+
 import { channel } from 'node:diagnostics_channel'
+import type { WarningCode } from '../base/warnings.ts'
 import type { SessionLoss } from '../ports/session-link.ts'
 import type { AuditRecord } from './sessions/audit-trail.ts'
 
@@ -71,7 +73,7 @@ export interface Diagnostics {
     readonly atMs: number
   }
   /** Published for each `warning` event of `coord.member`. */
-  'embedded-coord:warning': { readonly member: DiagnosticSource; readonly message: string }
+  'embedded-coord:warning': { readonly member: DiagnosticSource; readonly message: string; readonly code: WarningCode }
   /**
    * Published when a write completes on a session that this member hosts. Subscribe to this channel to build an audit
    * trail.

@@ -2,6 +2,7 @@
  * Implements `joinEnsemble({ thread })`: the member runs in a worker thread, and the client stays in the calling
  * thread.
  */
+
 import { channel } from 'node:diagnostics_channel'
 import type { Worker } from 'node:worker_threads'
 import { asListener } from '../api/emit.ts'
@@ -13,6 +14,7 @@ import { codecOf } from '../api/values.ts'
 import { monotonicNow, threadsNow } from '../base/ambient.ts'
 import { CoordError } from '../base/errors.ts'
 import { hasSystemWideHrtime } from '../base/platform.ts'
+import { emitWarning, type Warning } from '../base/warnings.ts'
 import { Coord, type CoordParts } from '../coord/coord.ts'
 import { MemberProxy } from '../member-proxy/member-proxy.ts'
 import { MemberMetrics } from '../runtime/metrics.ts'
@@ -120,6 +122,9 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
         case 'waiting':
           context.onWaiting(message.reason, message.waitedMs)
           break
+        case 'warning':
+          emitWarning(message.warning.code, message.warning.message, message.warning.detail)
+          break
         case 'progress':
           view.onProgress(message.progress)
           onProgress?.(message.progress)
@@ -127,9 +132,10 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
         case 'diagnosed':
           // Republish the worker thread's diagnostic message, because subscribers listen in the main thread. Warnings
           // are passed to `coord.member` instead, which publishes them on the diagnostics channel itself.
-          if (message.name === 'embedded-coord:warning')
-            view.onWarning((message.message as { message: string }).message)
-          else channel(message.name).publish(message.message)
+          if (message.name === 'embedded-coord:warning') {
+            const warning = message.message as Warning
+            view.onWarning(warning.message, warning.code)
+          } else channel(message.name).publish(message.message)
           break
         default:
           onFailed(errorOf(message.error))

@@ -12,6 +12,7 @@ import { yieldIfNeeded } from '../../api/slices.ts'
 import { onAbort } from '../../base/aborts.ts'
 import { valueOfText } from '../../base/bytes.ts'
 import { CoordError, type ErrorCode, hasCode, ignoring } from '../../base/errors.ts'
+import type { WarningCode } from '../../base/warnings.ts'
 import { backOff, type Limiter, throwIfAborted, untilAborted } from './waiting.ts'
 
 export { consumerContextOf, hasCode, ignoring, type RecipeContext, type RecipeSession }
@@ -63,18 +64,20 @@ export function signalOf(call: string, options: HandleOptions): AbortSignal | un
  * errors that a retry does not fix, such as a missing permission.
  */
 export class DeduplicatedWarning {
+  readonly #code: WarningCode
   readonly #description: string
   #reported: string | undefined
 
-  constructor(description: string) {
-    this.#description = description
+  constructor(code: WarningCode | (string & {}), description?: string) {
+    this.#code = description === undefined ? 'COORD_WARN_RETRYING' : (code as WarningCode)
+    this.#description = description ?? code
   }
 
   warn(error: unknown): void {
     const code = error instanceof CoordError ? error.code : textOfError(error)
     if (this.#reported === code) return
     this.#reported = code
-    warnOf(this.#description, error)
+    warnOf(this.#code, this.#description, error)
   }
 
   reset(): void {

@@ -35,7 +35,11 @@ export class SkipReports {
     const subject = this.#count === 1 ? 'the firing' : `${number} scheduled runs, most recently the run`
     this.#count = 0
     this.#isCounted = true
-    warnOf(`the schedule at ${this.#path} skipped ${subject} at ${new Date(last).toISOString()}`, reason)
+    warnOf(
+      'COORD_WARN_SCHEDULE_SKIPPED',
+      `the schedule at ${this.#path} skipped ${subject} at ${new Date(last).toISOString()}`,
+      reason,
+    )
   }
 }
 
@@ -51,6 +55,7 @@ export function registerSchedule({ session }: RecipeContext, path: string): () =
   schedules.set(session, paths)
   if (paths.has(path))
     warnOf(
+      'COORD_WARN_SCHEDULE_DUPLICATE',
       `this process has two schedules at ${path}: only one of their jobs runs at each scheduled time`,
       'Give each job a unique name, or close the first schedule before starting the second.',
     )

@@ -108,8 +108,12 @@ export class Master {
     this.#context = context
     this.#options = options
     this.#paths = options.paths
-    this.#warning = new DeduplicatedWarning(`the tasks of ${this.#paths.root} cannot be assigned; retrying`)
+    this.#warning = new DeduplicatedWarning(
+      'COORD_WARN_RETRYING',
+      `the tasks of ${this.#paths.root} cannot be assigned; retrying`,
+    )
     this.#quota = new DeduplicatedWarning(
+      'COORD_WARN_QUOTA',
       `a quota prevents the tasks of ${this.#paths.root} from starting. Raise the quota or delete nodes`,
     )
   }

@@ -11,15 +11,17 @@
  * An unexpected bind error does not prove that the previous process has exited, so the bind is retried. If a sandbox
  * forbids the socket and no previous process responds, the member logs a warning and starts without the claim.
  */
+
 import { createHash, randomInt } from 'node:crypto'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { emitWarning, setTimeout } from '../../base/ambient.ts'
+import { setTimeout } from '../../base/ambient.ts'
 import type { Endpoint } from '../../base/endpoint.ts'
 import { messageOf } from '../../base/errors.ts'
 import { hasUnreachableListener, localAddresses } from '../../base/local-socket.ts'
 import { removeQuietly } from '../../base/own-file.ts'
 import { isLinux, isWindows } from '../../base/platform.ts'
 import { codeOf, isAbsent, isDenied } from '../../base/system-errors.ts'
+import { emitWarning } from '../../base/warnings.ts'
 import type { EndpointClaim, EndpointClaimHandlers } from './holder-files.ts'
 import { warnOfUnprotectedRestart } from './unprotected-restart.ts'
 
@@ -180,6 +182,7 @@ export class SocketEndpointClaim implements EndpointClaim {
     const obstacle = printable(error)
     if (obstacle !== this.#obstacle)
       emitWarning(
+        'COORD_WARN_RESTART_GRACE',
         `cannot claim ${this.#endpoint.name} (${obstacle}); this member grants no locks until a retry succeeds`,
       )
     this.#obstacle = obstacle

@@ -2,8 +2,9 @@
  * Warns when this process cannot guarantee that locks stay exclusive if it restarts without its previous state
  * (grace-period.ts).
  */
-import { emitWarning } from '../../base/ambient.ts'
+
 import { messageOf } from '../../base/errors.ts'
+import { emitWarning } from '../../base/warnings.ts'
 
 const reported = new Set<string>()
 
@@ -12,6 +13,7 @@ export function warnOfUnprotectedRestart(problem: string, cause: unknown): void 
   if (reported.has(problem)) return
   reported.add(problem)
   emitWarning(
+    'COORD_WARN_RESTART_GRACE',
     `${problem} (${messageOf(cause)}). After a restart without the previous state, a lock may have two holders: fix the cause, or use fencing tokens`,
   )
 }
