@@ -2,16 +2,40 @@
 import assert from 'node:assert/strict'
 import { reasonOf } from './outcomes.ts'
 
-/** The factors by which successive attempts lengthen their timeouts. */
+/** The factors by which successive attempts may lengthen their timeouts. */
 const scales = [1, 4, 16] as const
+const probeIntervalMs = 5
+
+/** The failure of an attempt that has itself measured a stall, for example in a child process. */
+export class StallError extends Error {}
 
 /**
- * Repeats a scenario with longer timeouts until it returns true, and fails if it never does. The scenario returns false
- * for an outcome that a stall can legitimately cause. A thrown error fails the test without a retry.
+ * Runs `attempt`, and repeats it only if it fails after a measured stall: this process's event loop stood still for
+ * `stallMs`, or the attempt throws a `StallError`. Any other failure, and that of the third attempt, fails the test.
+ * Choose `stallMs` well above ordinary jitter, and below the margin of the timeout under test.
  */
-export async function retryAfterStalls(scenario: (scale: number) => Promise<boolean>): Promise<void> {
-  for (const scale of scales) if (await scenario(scale)) return
-  assert.fail(`the expected outcome did not occur in ${scales.length} attempts`)
+export async function retryAfterStall<T>(stallMs: number, attempt: (scale: number) => Promise<T>): Promise<T> {
+  for (let index = 0; ; index += 1) {
+    let probedAt = performance.now()
+    let longestMs = 0
+    const probe = (): void => {
+      const now = performance.now()
+      longestMs = Math.max(longestMs, now - probedAt - probeIntervalMs)
+      probedAt = now
+    }
+    const timer = setInterval(probe, probeIntervalMs)
+    try {
+      return await attempt(scales[index] as number)
+    } catch (error) {
+      probe()
+      const hasStalled = error instanceof StallError || longestMs >= stallMs
+      if (!hasStalled || index === scales.length - 1) throw error
+      const stall = error instanceof StallError ? error.message : `the test stalled for ${Math.round(longestMs)} ms`
+      console.log(`      repeating a failed attempt, because ${stall}`)
+    } finally {
+      clearInterval(timer)
+    }
+  }
 }
 
 /**

@@ -14,6 +14,7 @@ import { messageOf } from '../../../lib/base/errors.ts'
 import { withoutPreloads } from '../../../lib/runtime/preloads.ts'
 import type { Flags, Invocation, Run } from '../command.ts'
 import { exits, UsageError } from '../exits.ts'
+import { afterPendingSignals } from '../lock/group-signals.ts'
 import {
   type FromKeeper,
   keeperArgument,
@@ -179,6 +180,8 @@ class LockedCommand {
       this.#end({ code: message.code })
     } else if (message.kind === 'lost') {
       this.#lose(message.reason)
+    } else if (message.kind === 'signalled') {
+      afterPendingSignals(() => this.#send({ kind: 'signalAcknowledged', signal: message.signal }))
     } else {
       this.#lease = message.lease
       if (message.kind === 'certain') this.#send({ kind: 'heard' })

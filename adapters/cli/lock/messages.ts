@@ -30,6 +30,8 @@ export type ToKeeper =
    * the command was spawned just after the signal was sent.
    */
   | { readonly kind: 'signal'; readonly signal: NodeJS.Signals; readonly always: boolean }
+  /** Acknowledges `signalled`. It follows the CLI process's own `signal` message for the same signal, if any. */
+  | { readonly kind: 'signalAcknowledged'; readonly signal: NodeJS.Signals }
   /** Acknowledges a heartbeat from the child process that holds the lock. */
   | { readonly kind: 'heard' }
   /** Releases the lock or leaves the wait queue. Sent once the command has exited or will never start. */
@@ -38,6 +40,8 @@ export type ToKeeper =
 export type FromKeeper =
   | { readonly kind: 'held'; readonly token: string; readonly lease: LockLease }
   | { readonly kind: 'certain'; readonly lease: LockLease }
+  /** The keeper has received a signal, which was probably sent to the whole process group (group-signals.ts). */
+  | { readonly kind: 'signalled'; readonly signal: NodeJS.Signals }
   /** The lock is lost, or the session lease is about to expire. */
   | { readonly kind: 'lost'; readonly reason: string }
   /** The lock could not be acquired or kept. `code` is the exit code for the CLI process. */

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { clearInterval, setInterval } from '../../../lib/base/ambient.ts'
+import { afterPendingSignals } from './group-signals.ts'
 
 const pollIntervalMs = 100
 
@@ -29,13 +30,17 @@ export class NpmShell {
     const parent = process.ppid
     this.#timer = setInterval(() => {
       if (process.ppid === parent) return
-      this.stop()
-      callback()
+      clearInterval(this.#timer)
+      // The signal that ended the shell may have reached this process too. Its handler then calls `stop`.
+      afterPendingSignals(() => {
+        if (this.#timer !== undefined) callback()
+      })
     }, pollIntervalMs)
   }
 
   stop(): void {
     clearInterval(this.#timer)
+    this.#timer = undefined
   }
 }
 

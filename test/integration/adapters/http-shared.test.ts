@@ -31,7 +31,7 @@ import { endpointOfServer } from '../../../lib/base/endpoint.ts'
 import { PendingConnections } from '../../../lib/base/pending-connections.ts'
 import { SystemHolderFiles } from '../../../lib/runtime/grace/system-holder-files.ts'
 import { listenOn, portOf } from '../../support/loopback.ts'
-import { retryAfterStalls } from '../../support/stalls.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 
 /** Starts a local proxy that adds no forwarding headers, like nginx in its default configuration. */
 async function proxyTo(port: number): Promise<Server> {
@@ -248,7 +248,7 @@ describe('idle unauthenticated connections', () => {
 
   /** Asserts that exactly `max` of `count` connections stay open. After a stall, some may have timed out as well. */
   const assertCapped = (port: number, count: number, max: number): Promise<void> =>
-    retryAfterStalls(async () => (await staying(port, count, max)) === max)
+    retryAfterStall(500, async () => assert.equal(await staying(port, count, max), max))
 
   it('are capped in number on both the client port and the peer port', async () => {
     await using coord = await joinEnsemble({ listen: { port: 0 } })

@@ -1,13 +1,13 @@
 /** `embedded-coord lock PATH -- COMMAND`: the lock is released only when no process of the command is left. */
 import assert from 'node:assert/strict'
 import { execFileSync, fork } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { Children } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { retryAfterStalls } from '../../support/stalls.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { has, LockTests, ownSleep, pidOf, processesWith, until } from '../adapters/cli/locked.ts'
 
 describe('embedded-coord lock', function () {
@@ -30,6 +30,32 @@ describe('embedded-coord lock', function () {
   after(() => tests?.[Symbol.asyncDispose]())
 
   const isFree = async (): Promise<boolean> => (await tests.contenders(path)) === 0
+
+  /**
+   * Returns a CLI command whose keeper (the child process that holds the lock) logs the kinds of its messages to
+   * `file`. The CLI blocks its event loop while a file named `block-PID` exists, and writes to that file when it does.
+   */
+  function cliThatLogsTo(file: string): string {
+    const preload = `
+      const fs = require('node:fs')
+      const send = process.send?.bind(process)
+      if (send) process.send = (message, done) => {
+        send(message, done)
+        fs.appendFileSync('${file}', message.kind + ' ')
+      }
+      const block = 'block-' + process.pid
+      setInterval(() => fs.existsSync(block) && setImmediate(() => {
+        fs.writeFileSync(block, 'blocked')
+        while (fs.existsSync(block)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+      }), 50).unref()`
+    writeFileSync(join(tests.folder, `log-${file}.cjs`), preload)
+    return tests.cli.replace(process.execPath, `$& --require ./log-${file}.cjs`)
+  }
+
+  function keeperOf(cli: number): number {
+    const children = execFileSync('ps', ['-o', 'pid=,args=', '--ppid', `${cli}`], { encoding: 'utf8' })
+    return Number.parseInt(children.split('\n').find((line) => line.includes('keep-lock')) as string, 10)
+  }
 
   describe('embedded-coord lock on a terminal', () => {
     before(function () {
@@ -75,11 +101,9 @@ describe('embedded-coord lock', function () {
   })
 
   it('runs the command to completion even if the requested session timeout is too short for heartbeats', () =>
-    retryAfterStalls(async () => {
-      const code = await tests.shell(`$cli lock --session-timeout 0.5 ${path} -- sh -c 'sleep 2; exit 7'`).ended
-      // The CLI raises the timeout to 2 s, so a stall can still end the session.
-      assert.ok([7, 72, 75].includes(code as number), `${code}`)
-      return code === 7
+    // The CLI raises the timeout to 2 s, so a stall can still end the session.
+    retryAfterStall(250, async () => {
+      assert.equal(await tests.shell(`$cli lock --session-timeout 0.5 ${path} -- sh -c 'sleep 2; exit 7'`).ended, 7)
     }))
 
   it('passes the fencing token to the command, and uses distinct exit codes for its own failures', async () => {
@@ -142,21 +166,70 @@ describe('embedded-coord lock', function () {
     assert.equal(await first.ended, 'SIGTERM')
   })
 
-  // The CLI recognizes a group signal by its arrival time, so a stall can cause a second delivery.
-  it('does not forward a signal that the whole process group received', () =>
-    retryAfterStalls(async (scale) => {
-      const command = `trap "echo got" HUP; echo be""gun; while [ ! -e over-${scale} ]; do sleep 0.05; done`
-      const shell = tests.shell(`exec $lock ${path} -- sh -c '${command}'`)
-      await shell.prints('begun')
-      // The CLI forwards every signal for the first 20 ms of the command.
-      await sleep(100 * scale)
-      process.kill(-(shell.child.pid as number), 'SIGHUP')
-      await shell.prints('got')
-      await sleep(300 * scale)
-      writeFileSync(join(tests.folder, `over-${scale}`), '')
-      assert.equal(await shell.ended, 0)
-      return !shell.output.includes('got')
-    }))
+  describe('embedded-coord lock with a signal to its whole process group', () => {
+    /** Starts a command that records its signals, and waits until the CLI no longer forwards every signal. */
+    async function startRecorder(prefix = 'exec', suffix = '') {
+      const [got, sent] = [`got-${count}`, `sent-${count}`]
+      const recorder = `
+        for (const signal of ['SIGHUP', 'SIGTERM', 'SIGUSR2'])
+          process.on(signal, () => require('node:fs').appendFileSync('${got}', signal + ' '))
+        process.on('SIGQUIT', () => process.exit())
+        setInterval(() => {}, 1000)
+        console.log(process.ppid + ' begun')`
+      writeFileSync(join(tests.folder, 'recorder.cjs'), recorder)
+      const lock = `${cliThatLogsTo(sent)} lock --session-timeout 60 ${path}`
+      const shell = tests.shell(`${prefix} ${lock} -- ${process.execPath} recorder.cjs${suffix}`)
+      const cli = Number(await shell.prints(' begun'))
+      const countSent = (kind: string): number => tests.read(sent).split(`${kind} `).length - 1
+      // The keeper sends its second heartbeat a second after the first, and only once the CLI has acknowledged that.
+      await until(() => countSent('certain') >= 2)
+      const finish = async (): Promise<string> => {
+        // Signals are forwarded in order, so any duplicate precedes this one.
+        process.kill(cli, 'SIGUSR2')
+        await until(() => tests.read(got).includes('SIGUSR2'))
+        process.kill(cli, 'SIGQUIT')
+        await shell.ended
+        return tests.read(got)
+      }
+      return { group: -(shell.child.pid as number), cli, keeper: keeperOf(cli), got, countSent, finish }
+    }
+
+    for (const stalled of ['neither process', 'cli', 'keeper'] as const)
+      it(`delivers the signal once (stalled: ${stalled})`, async () => {
+        const run = await startRecorder()
+        const pid = stalled === 'neither process' ? undefined : run[stalled]
+        if (pid !== undefined) process.kill(pid, 'SIGSTOP')
+        process.kill(run.group, 'SIGHUP')
+        await until(() => tests.read(run.got) !== '')
+        await sleep(700)
+        if (pid !== undefined) process.kill(pid, 'SIGCONT')
+        await sleep(100)
+        assert.equal(await run.finish(), 'SIGHUP SIGUSR2 ')
+      })
+
+    it('adds no SIGTERM if the signal also ends the shell of an npm script while the CLI is stalled', async () => {
+      const run = await startRecorder('npm_lifecycle_script=embedded-coord', '; true')
+      // A stopped process would get SIGHUP and SIGCONT from the kernel once the shell has exited.
+      writeFileSync(join(tests.folder, `block-${run.cli}`), '')
+      await until(() => tests.read(`block-${run.cli}`) !== '')
+      process.kill(run.group, 'SIGHUP')
+      await until(() => tests.read(run.got) !== '')
+      await sleep(300)
+      rmSync(join(tests.folder, `block-${run.cli}`))
+      await sleep(300)
+      assert.equal(await run.finish(), 'SIGHUP SIGUSR2 ')
+    })
+
+    it('still forwards a later signal that only the CLI receives, even if the keeper received it alone before', async () => {
+      const run = await startRecorder()
+      const heartbeats = run.countSent('certain')
+      process.kill(run.keeper, 'SIGTERM')
+      await until(() => run.countSent('certain') >= heartbeats + 3)
+      process.kill(run.cli, 'SIGTERM')
+      await until(() => tests.read(run.got) !== '')
+      assert.equal(await run.finish(), 'SIGTERM SIGUSR2 ')
+    })
+  })
 
   it('leaves the wait queue on SIGINT without starting the command', async () => {
     const lock = await tests.coord.lock(path)
@@ -173,16 +246,7 @@ describe('embedded-coord lock', function () {
 
   it('does not start the command if the lock was granted and lost while the CLI process was suspended', async () => {
     const lock = await tests.coord.lock(path)
-    // The keeper (the child process that holds the lock) inherits this preload, which logs its messages to the CLI.
-    const preload = `
-      const send = process.send?.bind(process)
-      if (send) process.send = (message, done) => {
-        send(message, done)
-        require('node:fs').appendFileSync('sent', message.kind + ' ')
-      }`
-    writeFileSync(join(tests.folder, 'log-messages.cjs'), preload)
-    const cli = tests.cli.replace(process.execPath, '$& --require ./log-messages.cjs')
-    const waiting = tests.shell(`exec ${cli} lock --session-timeout 60 ${path} -- touch too-late`)
+    const waiting = tests.shell(`exec ${cliThatLogsTo('sent')} lock --session-timeout 60 ${path} -- touch too-late`)
     await until(async () => (await tests.contenders(path)) === 2)
     waiting.signal('SIGSTOP')
     await lock.release()
@@ -248,7 +312,7 @@ describe('embedded-coord lock', function () {
     this.timeout(600_000)
 
     it('keeps the lock while the command is suspended with Ctrl-Z for longer than the session timeout', () =>
-      retryAfterStalls(async (scale) => {
+      retryAfterStall(250, async (scale) => {
         const [ticksFile, endFile] = [`ticks-${scale}`, `end-${scale}`]
         const terminal = tests.terminal()
         const command = `: > ${ticksFile}; echo be""gun; while [ ! -e ${endFile} ]; do echo >> ${ticksFile}; sleep 0.05; done`
@@ -266,11 +330,8 @@ describe('embedded-coord lock', function () {
         const output = await terminal.prints(' over')
         assert.equal(await second.ended, 0)
         assert.equal(Number(second.output), tests.read(ticksFile).length)
-        // A stall can end the short session. The command has then been terminated before the second command started.
-        if (output.endsWith('code 75')) return false
         assert.match(output, /code 0$/)
         assert.deepEqual(whileSuspended, [ticks, ''])
-        return true
       }))
 
     it('exits with code 143 on SIGTERM when it runs as PID 1 in a container', async function () {
@@ -308,9 +369,7 @@ describe('embedded-coord lock', function () {
         const shell = tests.shell(`exec $cli lock --session-timeout 24 ${path}/${name} -- bash -c '${ticking}'`)
         await shell.prints('begun')
         const tool = shell.child.pid as number
-        const children = execFileSync('ps', ['-o', 'pid=,args=', '--ppid', `${tool}`], { encoding: 'utf8' })
-        const keeper = Number.parseInt(children.split('\n').find((line) => line.includes('keep-lock')) as string, 10)
-        process.kill(victim === 'tool' ? tool : keeper, signal)
+        process.kill(victim === 'tool' ? tool : keeperOf(tool), signal)
         const lock = await tests.coord.lock(`${path}/${name}`)
         const ticks = tests.read(name).length
         await sleep(100)
@@ -322,7 +381,7 @@ describe('embedded-coord lock', function () {
     })
 
     it('terminates the command, even if it is suspended, when the session can no longer be renewed', () =>
-      retryAfterStalls(async (scale) => {
+      retryAfterStall(250, async (scale) => {
         await using coord = await joinEnsemble({ listen: { port: 0 } })
         const words = `lock ${path} --peers ${coord.member.address} --session-timeout ${5 * scale} --`
         const ending = `trap "echo told" TERM; echo "$$ be""gun"; while :; do sleep 0.1; done`
@@ -333,7 +392,8 @@ describe('embedded-coord lock', function () {
         assert.equal(code, 75)
         assert.deepEqual(processesWith(ending), [])
         // After a stall, the command can receive SIGKILL before it has handled SIGTERM.
-        return output.includes('told') && output.includes('no member has renewed the session lease')
+        assert.match(output, /told/)
+        assert.match(output, /no member has renewed the session lease/)
       }))
 
     it('never leaves the command running when a signal arrives during startup', async () => {

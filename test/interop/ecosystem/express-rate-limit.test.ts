@@ -9,8 +9,8 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { coordStore } from '../../../adapters/express-rate-limit/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { listenOn } from '../../support/loopback.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
-import { retryIfSlow } from './retry-if-slow.ts'
 
 interface Limited {
   (request: unknown, response: unknown, next: () => void): void
@@ -126,7 +126,7 @@ const rows: readonly (readonly [title: string, options: Options, run: (service: 
     'a window ends for all requests in it at once',
     { limit: 2, windowMs: 1500 },
     ({ statuses, limiter }) =>
-      retryIfSlow(3000, async () => {
+      retryAfterStall(300, async () => {
         await limiter.resetKey(key)
         const before = await statuses(...times(3))
         await sleep(1700)

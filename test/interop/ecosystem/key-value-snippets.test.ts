@@ -10,7 +10,7 @@ import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { textOf } from '../../repo/docs/pages.ts'
 import { installAlone } from '../../support/install.ts'
-import { retryIfSlow } from './retry-if-slow.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: the libraries are installed at run time, so their types are unavailable
 type Untyped = any
@@ -95,12 +95,14 @@ describe('the snippets of the key-value guide', function () {
       }
       lib.keyvSuite(runner, lib.Keyv, () => lib.keyvStore(a))
       assert.ok(cases.length >= 35, `${cases.length} cases`)
-      // Some cases read a key that Keyv expires by the real clock, after as little as 100 ms.
-      for (const [title, run] of cases)
-        await retryIfSlow(100, async () => {
+      for (const [title, run] of cases) {
+        const attempt = async (): Promise<void> => {
           for (const step of [...setUps, run, ...tearDowns])
             await assert.doesNotReject(async () => await step({ expect: lib.expect }), title)
-        })
+        }
+        // These cases read a key that Keyv expires by the real clock, after as little as 100 ms.
+        await (/ttl|expire/i.test(`${title} ${run}`) ? retryAfterStall(40, attempt) : attempt())
+      }
       await lib.createCache(a).set('shared', { n: 1 })
       assert.deepEqual(await lib.createCache(b).get('shared'), { n: 1 })
     }))

@@ -3,8 +3,8 @@
  * library's rate limits are tested in test/unit/recipes.
  */
 import assert from 'node:assert/strict'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
-import { retryIfSlow } from './retry-if-slow.ts'
 
 interface Answer {
   readonly remainingPoints: number
@@ -53,7 +53,7 @@ describe('rate-limiter-flexible', function () {
   })
 
   it('twice the limit may pass around a window boundary', () =>
-    retryIfSlow(2600, async () => {
+    retryAfterStall(150, async () => {
       const theirs = flexible(2, 2)
       await theirs.consume('ann')
       await pause(1500)

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { usePackages, useRedis } from './libraries.ts'
-import { retryIfSlow } from './retry-if-slow.ts'
 
 interface RedisLock {
   readonly expiration: number
@@ -68,7 +68,7 @@ describe('redlock', function () {
   })
 
   it('a new contender can overtake processes that are already waiting', () =>
-    retryIfSlow(1000, async () => {
+    retryAfterStall(300, async () => {
       const resources = [randomUUID()]
       const order: string[] = []
       const lock = await redlock.acquire(resources, 60_000)

@@ -9,8 +9,8 @@ import { type SessionStore, sessionStore } from '../../../adapters/session-store
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { until } from '../../integration/sockets/fixture.ts'
 import { listenOn } from '../../support/loopback.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
-import { retryIfSlow } from './retry-if-slow.ts'
 
 type Tell = (error: unknown, value?: unknown) => void
 interface Session {
@@ -122,7 +122,7 @@ const shortLived = { cookie: { maxAge: 2000 } }
 
 /** Asserts that repeated requests keep a short-lived session alive for longer than its `maxAge`. */
 const keepAlive = ({ visit }: Site): Promise<string[]> =>
-  retryIfSlow(3500, async () => {
+  retryAfterStall(300, async () => {
     await visit('/login')
     const found: string[] = []
     for (const ms of [900, 900, 900]) {
@@ -210,7 +210,7 @@ const contract: Rows = {
   ],
   '`cookie.maxAge` makes the life of one session longer': [
     ({ visit }) =>
-      retryIfSlow(4000, async () => {
+      retryAfterStall(500, async () => {
         await visit('/login')
         await visit('/remember')
         await pause(2500)

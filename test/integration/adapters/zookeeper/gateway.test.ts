@@ -17,7 +17,7 @@ import { ask } from '../../../interop/zookeeper/server.ts'
 import { freePorts } from '../../../support/free-ports.ts'
 import { instead } from '../../../support/instead.ts'
 import { rawSocket } from '../../../support/loopback.ts'
-import { retryAfterStalls } from '../../../support/stalls.ts'
+import { retryAfterStall } from '../../../support/stalls.ts'
 import { replaced } from '../../../support/system-faults.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { until } from '../../sockets/fixture.ts'
@@ -298,25 +298,19 @@ describe('ZooKeeper gateway session handling', () => {
   })
 
   it('expires the session of an idle client, and keeps the session of a client that pings', () =>
-    retryAfterStalls(async (scale) => {
+    retryAfterStall(100, async (scale) => {
       await using gateway = await served({ sessionTimeoutMinMs: 500 })
       // The pinging session is older, so it would expire first if pings did not renew it.
       await using pinging = await ZkClient.connect(gateway.port, { timeoutMs: 500 * scale })
       await using silent = await ZkClient.connect(gateway.port, { timeoutMs: 500 * scale })
-      try {
-        await pinging.create('/pinging', '', 1)
-        await silent.create('/silent', '', 1)
-        await until('the idle session has expired', async () => {
-          await pinging.request('ping', undefined)
-          return (await gateway.coord.exists('/silent')) === undefined
-        })
-      } catch (error) {
-        // A stall can expire either session early, which fails its pending request.
-        if (error instanceof assert.AssertionError) throw error
-        return false
-      }
+      await pinging.create('/pinging', '', 1)
+      await silent.create('/silent', '', 1)
+      await until('the idle session has expired', async () => {
+        await pinging.request('ping', undefined)
+        return (await gateway.coord.exists('/silent')) === undefined
+      })
       await silent.ended
-      return (await gateway.coord.exists('/pinging')) !== undefined
+      assert.notEqual(await gateway.coord.exists('/pinging'), undefined)
     }))
 })
 
