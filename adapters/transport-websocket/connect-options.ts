@@ -1,6 +1,7 @@
 /** TCP and TLS options for connections to a member's address. */
 import { isIP } from 'node:net'
-import { checkServerIdentity, type PeerCertificate } from 'node:tls'
+import type { PeerCertificate } from 'node:tls'
+import { checkServerIdentity } from '../../lib/base/server-identity.ts'
 import { commonDialOptions } from '../http-shared/dial-options.ts'
 import type { TlsOptions } from './limits.ts'
 

@@ -4,7 +4,9 @@ import { joinEnsemble } from 'embedded-coord'
 import { kubernetesLease } from 'embedded-coord/adapters/bootstrap-kubernetes'
 import { health } from 'embedded-coord/adapters/metrics'
 
-const { COORD_STANDALONE: standalone, COORD_SECRET: secret, POD_IP: host, PORT: port = '8080' } = process.env
+const { COORD_STANDALONE: standalone, COORD_SECRET: secrets, POD_IP: host, PORT: port = '8080' } = process.env
+// To rotate the secret, roll out with COORD_SECRET=old,new and then with COORD_SECRET=new.
+const secret = secrets?.split(',')
 
 // With waitFor: 'start', the probes already respond during the 30 s that the very first start takes.
 const coord = await joinEnsemble(

@@ -2,17 +2,15 @@
 // PostgreSQL, and must be able to connect to each other on port 7400. The ensemble's data is in memory only: jobs and
 // other data are lost if all replicas stop.
 import { createServer } from 'node:http'
-import { networkInterfaces } from 'node:os'
 import { joinEnsemble } from 'embedded-coord'
 import { postgresLease } from 'embedded-coord/adapters/bootstrap-postgres'
 import { health } from 'embedded-coord/adapters/metrics'
 import pg from 'pg'
 
-const { DATABASE_URL: connectionString, COORD_SECRET: secret, HOST: httpHost, PORT: port = '8080' } = process.env
+const { DATABASE_URL: connectionString, COORD_SECRET: secrets, HOST: httpHost, PORT: port = '8080' } = process.env
 
-// The address at which the other replicas reach this replica. Set PRIVATE_IP if the container has several networks.
-const isRoutable = ({ family, internal, address }) => family === 'IPv4' && !internal && !address.startsWith('169.254.')
-const host = process.env.PRIVATE_IP ?? Object.values(networkInterfaces()).flat().find(isRoutable).address
+// With 0.0.0.0, the replica advertises its first routable address. Set PRIVATE_IP if the container has several networks.
+const host = process.env.PRIVATE_IP || '0.0.0.0'
 
 // The lease gets a dedicated pool, so that its renewals never wait behind the application's queries.
 const pool = new pg.Pool({ connectionString, max: 2, connectionTimeoutMillis: 3000, query_timeout: 3000 })
@@ -23,7 +21,8 @@ pool.on('error', (error) => console.warn(`an idle PostgreSQL connection failed: 
 // The very first start takes 30 s: give the health check a grace period of at least 60 s.
 const coord = await joinEnsemble({
   listen: { port: 7400, host },
-  secret,
+  // To rotate the secret, deploy with COORD_SECRET=old,new and then with COORD_SECRET=new.
+  secret: secrets?.split(','),
   bootstrap: postgresLease(pool, 'orders'),
 })
 
