@@ -11,18 +11,21 @@ import { programPath } from './programs.ts'
 
 const idOf = (flag: '-u' | '-g'): number => Number(execFileSync('id', [flag, 'nobody'], { encoding: 'utf8' }))
 
+/** Returns the options for running a server in `folder`. Neither PostgreSQL nor PgBouncer runs as root. */
+export function prepareUnprivileged(folder: TempFolder): SpawnOptions {
+  const user = process.getuid?.() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : undefined
+  if (user !== undefined) chownSync(folder.path, user.uid, user.gid)
+  return { ...user, cwd: folder.path, env: { LC_ALL: 'C' } }
+}
+
 export class PostgresServer implements AsyncDisposable {
+  readonly port: number
   readonly #folder = new TempFolder()
-  readonly #port: number
-  readonly #options: SpawnOptions
+  readonly #options = prepareUnprivileged(this.#folder)
   #process: ChildProcess | undefined
 
   private constructor(port: number) {
-    this.#port = port
-    // PostgreSQL does not run as root.
-    const user = process.getuid?.() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : undefined
-    if (user !== undefined) chownSync(this.#folder.path, user.uid, user.gid)
-    this.#options = { ...user, cwd: this.#folder.path, env: { LC_ALL: 'C' } }
+    this.port = port
   }
 
   static async create(): Promise<PostgresServer> {
@@ -43,7 +46,7 @@ export class PostgresServer implements AsyncDisposable {
   async start(...settings: readonly string[]): Promise<void> {
     const all = [
       'listen_addresses=127.0.0.1',
-      `port=${this.#port}`,
+      `port=${this.port}`,
       'unix_socket_directories=',
       'fsync=off',
       ...settings,
@@ -70,7 +73,7 @@ export class PostgresServer implements AsyncDisposable {
   }
 
   url(database = 'postgres', user = 'admin'): string {
-    return `postgres://${user}@127.0.0.1:${this.#port}/${database}`
+    return `postgres://${user}@127.0.0.1:${this.port}/${database}`
   }
 
   /** Runs SQL as the superuser, on a new connection. */

@@ -22,6 +22,11 @@ function findPostgres(): Installation {
   return directory === undefined ? { reason: 'PostgreSQL is missing: apt-get install -y postgresql' } : { directory }
 }
 
+function findPgBouncer(): Installation {
+  const directory = directoryWith(['pgbouncer'], [...searchPath, '/usr/sbin'])
+  return directory === undefined ? { reason: 'PgBouncer is missing: apt-get install -y pgbouncer' } : { directory }
+}
+
 /** Finds `kube-apiserver` and `etcd` on PATH, or installs them from conda-forge into a temporary folder. */
 function findKubernetes(): Installation {
   const directory = directoryWith(['kube-apiserver', 'etcd'])
@@ -40,9 +45,11 @@ function findKubernetes(): Installation {
 }
 
 export type StoreKind = 'postgres' | 'kubernetes'
+type Server = StoreKind | 'pgbouncer'
 
-function installationOf(store: StoreKind): Installation {
+function installationOf(store: Server): Installation {
   if (store === 'postgres') return findPostgres()
+  if (store === 'pgbouncer') return findPgBouncer()
   kubernetes ??= findKubernetes()
   return kubernetes
 }
@@ -51,14 +58,14 @@ function installationOf(store: StoreKind): Installation {
 export const isInstalled = (store: StoreKind): boolean => installationOf(store).reason === undefined
 
 /** Returns the path of one of the store's programs. */
-export function programPath(store: StoreKind, name: string): string {
+export function programPath(store: Server, name: string): string {
   const installation = installationOf(store)
   if (installation.reason !== undefined) throw new Error(installation.reason)
   return join(installation.directory, name)
 }
 
 /** Skips the current test or suite, and prints the reason, if the store's server is unavailable. */
-export function requireStore(context: Mocha.Context, store: StoreKind): void {
+export function requireStore(context: Mocha.Context, store: Server): void {
   const { reason } = installationOf(store)
   if (reason === undefined) return
   console.log(`      skipped, since ${reason}`)
