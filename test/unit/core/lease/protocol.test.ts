@@ -80,15 +80,41 @@ describe('LeaseProtocol', () => {
     assert.deepEqual(process.written, [])
   })
 
-  it('reports the lease store as inaccessible for a third of replaceAfterMs after a failed write, even if reads succeed', () => {
-    const process = new Process(leader, current)
-    process.failing = ['write']
-    process.run(1)
-    process.protocol.onRead(process.text, 1000)
-    assert.deepEqual(
-      [9999, 10_000].map((now) => process.protocol.grant(now).hasAccess),
-      [false, true],
-    )
+  describe('after failed writes', () => {
+    /** Fails one write, and returns for how long the process then backs off, although its reads succeed. */
+    function failWrite(process: Process, callMs = 0): number {
+      process.protocol.closingWrite('current', process.record?.epoch ?? 0, process.now)
+      process.now += callMs
+      const { protocol, now } = process
+      protocol.onFailed(now)
+      protocol.onRead(process.text, now)
+      let ms = 0
+      while (protocol.grant(now + ms).isBackingOff) ms += 100
+      process.now += ms
+      return ms
+    }
+
+    it('backs off for a time that doubles from 1 s to a third of replaceAfterMs', () => {
+      const process = new Process(leader, current)
+      assert.deepEqual(
+        Array.from({ length: 6 }, () => failWrite(process)),
+        [1000, 2000, 4000, 8000, 10_000, 10_000],
+      )
+    })
+
+    it('backs off for longer if the write was slow to fail', () => {
+      assert.equal(failWrite(new Process(leader, current), 4000), 10_000)
+    })
+
+    it('resets the backoff after a successful write, and after replaceAfterMs without a failure', () => {
+      const process = new Process(leader, current)
+      const failTwice = (): number[] => [failWrite(process), failWrite(process)]
+      failTwice()
+      process.run(process.now + 2000)
+      assert.deepEqual(failTwice(), [1000, 2000])
+      process.now += 30_000
+      assert.deepEqual(failTwice(), [1000, 2000])
+    })
   })
 
   it('does not count a lease store outage towards replaceAfterMs', () => {
