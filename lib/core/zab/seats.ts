@@ -7,7 +7,8 @@
  *   no additional failure. A single voter therefore grows directly to three.
  * - A voter that has been absent for a long time is replaced by an observer that has been up to date for a while, one
  *   voter at a time. If there is no such observer, the absent voter keeps its seat. The voter set never shrinks
- *   automatically, so a series of failures cannot give control to a minority of the original voters.
+ *   automatically, so a series of failures cannot give control to a minority of the original voters. An ensemble with a
+ *   bootstrap lease is the exception (healing.ts).
  * - Founders (the bootstrap members) have priority, because every quorum must include a founder. A returning founder
  *   takes the seat of a non-founder.
  * - A member that asked to be an observer, or that an operator demoted, is never promoted.
