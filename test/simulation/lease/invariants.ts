@@ -1,4 +1,4 @@
-/** The safety invariants of replicas with a bootstrap lease. Violations are collected, because callbacks detect them. */
+/** The invariants of replicas with a bootstrap lease. Violations are collected, because callbacks detect them. */
 import { decodeRecord } from '../../../lib/core/lease/record.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
 import type { Replica } from '../../support/replicas.ts'
@@ -55,4 +55,17 @@ export class Invariants {
     this.require(position >= this.#serving, `${name} serves in a replaced ensemble`)
     this.#serving = Math.max(this.#serving, position)
   }
+}
+
+/** The time within which a service of this size must have a healthy voter set. Two replicas wait longest for a third. */
+export const healingMsFor = (replicas: number): number => (replicas > 2 ? 15_000 : 65_000)
+
+/** Returns what is wrong with the voter set, or undefined if only running replicas vote, and enough of them. */
+export function describeVoterFault(running: readonly Replica[]): string | undefined {
+  const leader = running.find(({ coord }) => coord.member.role === 'leader')
+  if (leader === undefined) return 'there is no leader'
+  const voters = leader.coord.member.members.filter(({ voter }) => voter).map(({ name }) => name)
+  const sizes = [[], [1], [1, 2], [3], [3]][running.length] ?? [5]
+  const isHealthy = sizes.includes(voters.length) && voters.every((voter) => running.some(({ name }) => name === voter))
+  return isHealthy ? undefined : `the voters of ${running.map(({ name }) => name).join(' ')} are ${voters.join(' ')}`
 }
