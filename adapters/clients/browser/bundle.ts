@@ -3,19 +3,19 @@
  * the replacements in this directory, and any other `node:` import fails the build. The `cbor` value encoding is a
  * separate, lazily loaded chunk, because few pages use it.
  */
-import { join, relative, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { type BuildOptions, type BuildResult, build, type Plugin } from 'esbuild'
 
 const root = resolve(import.meta.dirname, '../../..')
 const here = import.meta.dirname
 
-/** Maps each Node.js-specific source module to its browser replacement. */
-const substitutes: Readonly<Record<string, string>> = {
-  'lib/base/ambient.ts': 'ambient.ts',
-  'lib/base/bytes.ts': 'bytes.ts',
-  'lib/api/emitter.ts': 'events.ts',
-  'lib/api/cbor.ts': 'late-cbor.ts',
-}
+/** Maps the absolute path of each Node.js-specific source module to its browser replacement. */
+const substitutes: ReadonlyMap<string, string> = new Map([
+  [resolve(root, 'lib/base/ambient.ts'), 'ambient.ts'],
+  [resolve(root, 'lib/base/bytes.ts'), 'bytes.ts'],
+  [resolve(root, 'lib/api/emitter.ts'), 'events.ts'],
+  [resolve(root, 'lib/api/cbor.ts'), 'late-cbor.ts'],
+])
 
 const inBrowsers: Plugin = {
   name: 'in-browsers',
@@ -27,7 +27,7 @@ const inBrowsers: Plugin = {
     )
     bundler.onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => {
       // Imports from this directory are not substituted, so a replacement can load the module that it replaces.
-      const substitute = resolveDir === here ? undefined : substitutes[relative(root, resolve(resolveDir, path))]
+      const substitute = resolveDir === here ? undefined : substitutes.get(resolve(resolveDir, path))
       return substitute === undefined ? undefined : { path: join(here, substitute) }
     })
   },
