@@ -2,12 +2,13 @@
  * Writes a user-specified output file, such as a backup. The file is written completely or not at all, and a symbolic
  * link, pipe or device at the destination is never replaced.
  */
+import { randomBytes } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { type FileHandle, lstat, mkdtemp, open, readlink, realpath, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { type FileHandle, lstat, open, readlink, realpath, rm } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { removeFile, renameFile } from './busy-files.ts'
+import { scratchDirectory } from './scratch-directory.ts'
 import { syncDirectory } from './sync-directory.ts'
 import { isAbsent } from './system-errors.ts'
 
@@ -16,9 +17,6 @@ type Fill<T> = (handle: FileHandle, path: string) => Promise<T>
 
 /** The maximum number of symbolic links to follow, as on Linux. */
 const linksMax = 40
-
-/** Makes temporary names unique within this process. */
-let attempts = 0
 
 /**
  * Writes the output of `fill` to `file`. A regular file is replaced atomically, following symbolic links, and is
@@ -37,7 +35,7 @@ export async function writeOutputFile<T>(file: string, fill: Fill<T>, signal?: A
 
 /** Calls `use` with an unused path in a private directory, which is removed afterwards. */
 export async function withTemporaryFile<T>(use: (path: string) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), 'embedded-coord-'))
+  const directory = await scratchDirectory()
   try {
     return await use(join(directory, 'output'))
   } finally {
@@ -68,8 +66,8 @@ async function regularFileAt(file: string): Promise<string | undefined> {
 }
 
 async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal | undefined): Promise<T> {
-  attempts += 1
-  const temporary = join(dirname(file), `.${basename(file)}.${process.pid}-${attempts}.part`)
+  // The name is random, because a killed process leaves its file behind, and every run in a container has the same pid.
+  const temporary = join(dirname(file), `.${basename(file)}.${randomBytes(6).toString('hex')}.part`)
   const handle = await open(temporary, 'wx', 0o600)
   try {
     const result = await fill(handle, temporary)

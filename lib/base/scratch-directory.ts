@@ -5,7 +5,7 @@
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CoordError } from '../base/errors.ts'
+import { CoordError } from './errors.ts'
 
 /** The locations to try, in order. `/dev/shm` comes last because it uses memory and is small in containers. */
 const defaultDirectories = (): readonly string[] => [tmpdir(), '/var/tmp', process.cwd(), '/dev/shm']
