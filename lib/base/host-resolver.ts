@@ -1,11 +1,9 @@
 /**
- * Schedules host name lookups so that a slow lookup blocks neither the application's lookups nor the library's lookups
- * of other names.
+ * Schedules host name lookups so that a slow lookup does not block the application's lookups.
  *
  * `dns.lookup` runs getaddrinfo, which cannot be cancelled, and by default libuv runs only two such calls at a time for
  * the whole process. A failing lookup can take 30 s. The resolver therefore keeps at most one call in flight, which
- * leaves the second slot to the application. While that call is stalled, queued names go to a fallback that does not
- * use the thread pool.
+ * leaves the second slot to the application. While that call is stalled, connections use the last known addresses.
  */
 import type { LookupAddress, LookupOptions } from 'node:dns'
 
@@ -15,10 +13,6 @@ type Addresses = readonly LookupAddress[]
 export interface HostResolverOptions {
   /** Resolves a name on libuv's thread pool. */
   lookup(query: HostQuery): Promise<Addresses>
-  /**
-   * Resolves a name without the thread pool, in bounded time. A rejection does not imply that the name does not exist.
-   */
-  fallback(query: HostQuery): Promise<Addresses>
   now(): number
   /** Starts a timer and returns the function that cancels it. */
   after(ms: number, callback: () => void): () => void
@@ -34,7 +28,6 @@ export const resolverLimits = {
    * failed is rejected immediately with its cached error.
    */
   backoffMs: 5_000,
-  fallbacksMax: 4,
   hostsMax: 1_000,
 } as const
 
@@ -44,10 +37,7 @@ interface Host {
   pending?: Promise<Addresses> | undefined
   /** The error of the last lookup, if that lookup stalled before it failed. */
   slowFailure?: Error | undefined
-  /**
-   * Whether the host's last DNS lookup was slow, or the fallback resolver failed to resolve the host. Such hosts have
-   * the lowest priority in the lookup queue.
-   */
+  /** Whether the host's last lookup was slow. Such hosts have the lowest priority in the lookup queue. */
   isSuspect: boolean
 }
 
@@ -56,7 +46,6 @@ interface QueuedLookup {
   readonly resolve: (addresses: Addresses) => void
   readonly reject: (error: unknown) => void
   readonly cancelTimeout: () => void
-  hasTriedFallback: boolean
 }
 
 export class HostResolver {
@@ -64,8 +53,7 @@ export class HostResolver {
   /** The known hosts, least recently used first. */
   readonly #hosts = new Map<string, Host>()
   readonly #queue = new Set<QueuedLookup>()
-  #state: 'idle' | 'running' | 'stalled' = 'idle'
-  #fallbacks = 0
+  #isBusy = false
   #backoffUntil = Number.NEGATIVE_INFINITY
 
   constructor(options: HostResolverOptions) {
@@ -109,7 +97,7 @@ export class HostResolver {
         this.#queue.delete(queued)
         this.#fail(queued, queueTimeoutError(host.query.hostname))
       })
-      const queued: QueuedLookup = { host, resolve, reject, cancelTimeout, hasTriedFallback: false }
+      const queued: QueuedLookup = { host, resolve, reject, cancelTimeout }
       this.#queue.add(queued)
     })
     this.#dispatch()
@@ -117,26 +105,19 @@ export class HostResolver {
   }
 
   #dispatch(): void {
-    if (this.#state === 'running') return
-    for (const queued of [...this.#queue].sort((a, b) => rankOf(a.host) - rankOf(b.host))) {
-      if (this.#state === 'idle') {
-        void this.#runLookup(queued)
-        return
-      }
-      if (this.#fallbacks < resolverLimits.fallbacksMax && !queued.hasTriedFallback) void this.#runFallback(queued)
-    }
+    if (this.#isBusy) return
+    const [next] = [...this.#queue].sort((a, b) => rankOf(a.host) - rankOf(b.host))
+    if (next !== undefined) void this.#runLookup(next)
   }
 
   async #runLookup(queued: QueuedLookup): Promise<void> {
     const { host } = queued
     this.#queue.delete(queued)
     queued.cancelTimeout()
-    this.#state = 'running'
+    this.#isBusy = true
     host.isSuspect = false
     const cancelStall = this.#options.after(resolverLimits.stallMs, () => {
-      this.#state = 'stalled'
       host.isSuspect = true
-      this.#dispatch()
     })
     try {
       this.#succeed(queued, await this.#options.lookup(host.query))
@@ -148,27 +129,7 @@ export class HostResolver {
       this.#fail(queued, error)
     }
     cancelStall()
-    this.#state = 'idle'
-    this.#dispatch()
-  }
-
-  /**
-   * Tries to resolve a queued host name with the fallback resolver, which bypasses the thread pool. If the fallback
-   * fails, the lookup stays in the queue, because only getaddrinfo can confirm that a name does not exist.
-   */
-  async #runFallback(queued: QueuedLookup): Promise<void> {
-    queued.hasTriedFallback = true
-    this.#fallbacks += 1
-    const addresses = await this.#options.fallback(queued.host.query).catch(() => [])
-    this.#fallbacks -= 1
-    if (this.#queue.has(queued)) {
-      queued.host.isSuspect = addresses.length === 0
-      if (addresses.length > 0) {
-        this.#queue.delete(queued)
-        queued.cancelTimeout()
-        this.#succeed(queued, addresses)
-      }
-    }
+    this.#isBusy = false
     this.#dispatch()
   }
 
@@ -186,7 +147,7 @@ export class HostResolver {
 }
 
 /**
- * Returns a host's rank in the lookup queue; lower ranks go first. Hosts whose last lookup was slow or failed
+ * Returns a host's rank in the lookup queue; lower ranks go first. Hosts whose last lookup was slow
  * (`isSuspect`) go last. Among otherwise equal hosts, those without a cached address go first.
  */
 const rankOf = ({ isSuspect, lastKnown }: Host): number => (isSuspect ? 2 : 0) + (lastKnown === undefined ? 0 : 1)

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
 import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
@@ -22,42 +21,43 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 }`
 
 /**
- * A client, a ZooKeeper client and DNS discovery each look up a slow name. Then two other members bootstrap an ensemble
- * by name.
+ * A client, a ZooKeeper client and DNS discovery each look up a slow name. Then a client reconnects to a name that it
+ * has used before, and the application looks up a new name.
  */
 const program = `
 import { lookup } from 'node:dns/promises'
 import { connect } from './adapters/clients/client.ts'
+import { serveClients } from './adapters/clients/index.ts'
 import { connectZooKeeper } from './adapters/zookeeper/index.ts'
 import { joinEnsemble } from './lib/index.ts'
-const [unused, ...ports] = JSON.parse(process.env.PORTS)
+const [unused, port] = JSON.parse(process.env.PORTS)
+await serveClients(await joinEnsemble(), { port })
+const connectByName = () => connect('ws://orders-0:' + port)
+await (await connectByName()).close()
 connect('ws://slow-1:' + unused).catch(() => {})
 connectZooKeeper('slow-2:' + unused).catch(() => {})
 await joinEnsemble({ listen: { port: 0 }, peers: { dns: 'slow-3', port: unused }, waitFor: 'start' })
-const peers = ports.map((port, index) => 'ws://orders-' + index + ':' + port)
-await Promise.all(ports.map((port, index) => joinEnsemble({ listen: { port }, advertise: peers[index], peers })))
+await connectByName()
 console.log((await lookup('database')).address)
 `
 
 describe('DNS lookups that hang', () => {
   const folder = folderFor('all')
 
-  it('block neither the application nor the connections to other hosts', async function () {
-    if (process.platform !== 'linux' || !existsSync('/usr/bin/getent') || spawnSync('cc', ['--version']).status !== 0)
-      this.skip()
+  it('block neither the application nor the connections to known hosts', async function () {
+    if (process.platform !== 'linux' || spawnSync('cc', ['--version']).status !== 0) this.skip()
     const library = folder.at('getaddrinfo.so')
     execFileSync('cc', ['-shared', '-fPIC', '-xc', '-', '-o', library], { input: getaddrinfo })
     const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '--eval', program], {
-      env: { ...process.env, LD_PRELOAD: library, PORTS: JSON.stringify(await freePorts(3)) },
+      env: { ...process.env, LD_PRELOAD: library, PORTS: JSON.stringify(await freePorts(2)) },
       stdio: ['ignore', 'pipe', 'inherit'],
-      detached: true,
     })
     try {
       const [output] = await once(child.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
       assert.equal(String(output).trim(), '127.0.0.1')
     } finally {
-      // A normal exit would wait for the lookup. The process group includes getent.
-      process.kill(-(child.pid as number), 'SIGKILL')
+      // A normal exit would wait for the lookup.
+      child.kill('SIGKILL')
     }
   }).timeout(300_000)
 })

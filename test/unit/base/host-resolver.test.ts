@@ -3,7 +3,7 @@ import type { LookupAddress } from 'node:dns'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type HostQuery, HostResolver, resolverLimits } from '../../../lib/base/host-resolver.ts'
 
-const { stallMs, queueTimeoutMs, backoffMs, fallbacksMax, hostsMax } = resolverLimits
+const { stallMs, queueTimeoutMs, backoffMs, hostsMax } = resolverLimits
 
 /** Fake lookups that the test completes manually. */
 class ManualLookups {
@@ -31,12 +31,11 @@ class ManualLookups {
 }
 
 function setUp() {
-  const [system, fallback] = [new ManualLookups(), new ManualLookups()]
+  const system = new ManualLookups()
   const timers = new Set<{ readonly at: number; readonly callback: () => void }>()
   let now = 0
   const resolver = new HostResolver({
     lookup: system.lookup,
-    fallback: fallback.lookup,
     now: () => now,
     after(ms, callback) {
       const timer = { at: now + ms, callback }
@@ -57,7 +56,7 @@ function setUp() {
     )
     return call
   }
-  return { system, fallback, advance, ask }
+  return { system, advance, ask }
 }
 
 describe('HostResolver', () => {
@@ -71,40 +70,25 @@ describe('HostResolver', () => {
     assert.deepEqual(system.started, ['a', 'a'])
   })
 
-  it('runs one system lookup at a time, and does not use the fallback resolver while lookups are fast', async () => {
-    const { system, fallback, ask } = setUp()
+  it('runs one lookup at a time, even while that lookup is stalled', async () => {
+    const { system, advance, ask } = setUp()
     for (const name of ['a', 'b', 'c']) ask(name)
+    await advance(stallMs)
     assert.deepEqual(system.started, ['a'])
     await system.finish('a', 'ENOTFOUND')
-    assert.deepEqual([system.started, fallback.started], [['a', 'b'], []])
+    assert.deepEqual(system.started, ['a', 'b'])
   })
 
-  it('resolves queued host names with the fallback resolver while a system lookup is stalled', async () => {
-    const { system, fallback, advance, ask } = setUp()
-    const [, , healthy] = [ask('slow-1'), ask('slow-2'), ask('healthy')]
+  it('moves a host name to the back of the queue after a slow lookup', async () => {
+    const { system, advance, ask } = setUp()
+    ask('slow')
     await advance(stallMs)
-    await fallback.finish('healthy', '10.0.0.1')
-    assert.deepEqual([healthy.outcome, system.started], ['10.0.0.1', ['slow-1']])
-  })
-
-  it('limits the number of concurrent fallback lookups', async () => {
-    const { fallback, advance, ask } = setUp()
-    for (let index = 0; index < fallbacksMax + 3; index++) ask(`host-${index}`)
-    await advance(stallMs)
-    assert.equal(fallback.started.length, fallbacksMax)
-    await fallback.finish('host-1', 'ETIMEDOUT')
-    assert.equal(fallback.started.length, fallbacksMax + 1)
-  })
-
-  it('moves a host name to the back of the queue after its fallback lookup fails', async () => {
-    const { system, fallback, advance, ask } = setUp()
-    const [, suspect] = [ask('slow'), ask('suspect'), ask('healthy')]
-    await advance(stallMs)
-    await fallback.finish('suspect', 'ENOENT')
     await system.finish('slow', 'EAI_AGAIN')
-    await system.finish('healthy', '10.0.0.1')
-    await system.finish('suspect', '10.0.0.2')
-    assert.equal(suspect.outcome, '10.0.0.2')
+    await advance(backoffMs)
+    for (const name of ['first', 'slow', 'healthy']) ask(name)
+    await system.finish('first', '10.0.0.1')
+    await system.finish('healthy', '10.0.0.2')
+    assert.deepEqual(system.started, ['slow', 'first', 'healthy', 'slow'])
   })
 
   it('fails a lookup with EAI_AGAIN if it stays queued for too long', async () => {
