@@ -15,7 +15,6 @@ export class VirtualHost {
       leave: () => {},
       crashDelayMsOf: (incarnation) => Number(incarnation.split(':')[1]),
       watch: (incarnation, found) => this.#watch(process, this.#processes[Number.parseInt(incarnation, 10) - 1], found),
-      forget: () => {},
     }
   }
 

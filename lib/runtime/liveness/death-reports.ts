@@ -145,7 +145,6 @@ export class DeathReports {
     this.#incarnations.delete(incarnation)
     known.stop()
     known.report?.cancel()
-    if (known.state === 'dead') this.#options.liveness.forget(incarnation)
     this.#conditions.recheck()
   }
 }

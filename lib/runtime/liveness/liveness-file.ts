@@ -6,7 +6,7 @@
  * The file therefore records the host name and the boot time.
  */
 import { randomBytes } from 'node:crypto'
-import { lstatSync, readdirSync, unlinkSync, writeFileSync } from 'node:fs'
+import { lstatSync, unlinkSync, writeFileSync } from 'node:fs'
 import { hostname, uptime } from 'node:os'
 import { join } from 'node:path'
 import { wallNow } from '../../base/ambient.ts'
@@ -14,13 +14,12 @@ import { textOfOwnFile } from '../../base/own-file.ts'
 import { isRunning } from '../../base/platform.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { LivenessState } from './liveness-probe.ts'
+import type { LivenessFiles } from './liveness-sweep.ts'
 
 const prefix = 'coord-process-'
 const pollMs = 250
 /** The tolerance when comparing boot times, which shift when the wall clock is adjusted. */
 const startToleranceMs = 5000
-/** The age at which a dead process's file is deleted. Its sessions have expired long before. */
-const abandonedMs = 24 * 3_600_000
 
 interface Content {
   readonly pid: number
@@ -41,7 +40,6 @@ export function createLivenessFile(directory: string): string | undefined {
   const name = randomBytes(16).toString('hex')
   const path = join(directory, `${prefix}${name}`)
   try {
-    removeAbandoned(directory)
     const content: Content = { pid: process.pid, host: hostname(), startedAt: hostStart() }
     writeFileSync(path, JSON.stringify(content), { flag: 'wx', mode: 0o600 })
     return `file-${name}:${fingerprintOf(path)}`
@@ -102,17 +100,11 @@ function fingerprintOf(path: string): string {
   return `${ino.toString(36)}.${birthtimeNs.toString(36)}`
 }
 
-function removeAbandoned(directory: string): void {
-  for (const name of readdirSync(directory)) {
-    if (!name.startsWith(prefix)) continue
-    const path = join(directory, name)
-    try {
-      const isOld = wallNow() - lstatSync(path).mtimeMs > abandonedMs
-      const file = { path, fingerprint: fingerprintOf(path) }
-      const pid = isOld ? pidIn(file) : undefined
-      if (isOld && (pid === undefined || !isRunning(pid))) removeLivenessFile(file)
-    } catch {
-      // Another process has already deleted the file.
-    }
+/** Describes the PID files in `directory` for the sweep. */
+export function pidFilesIn(directory: string): LivenessFiles {
+  const isStale = (path: string): boolean => {
+    const pid = pidIn({ path, fingerprint: fingerprintOf(path) })
+    return pid === undefined || !isRunning(pid)
   }
+  return { directory, prefix, isStale }
 }

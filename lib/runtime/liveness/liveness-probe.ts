@@ -24,6 +24,4 @@ export interface LivenessProbe {
    * final. Returns a function that stops watching.
    */
   watch(incarnation: string, found: (state: LivenessState) => void): () => void
-  /** Removes the files of a dead process once no session refers to its run id (incarnation) any more. */
-  forget(incarnation: string): void
 }

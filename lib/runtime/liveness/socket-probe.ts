@@ -5,7 +5,8 @@
  */
 import type { Socket } from 'node:net'
 import { dial } from '../../base/local-socket.ts'
-import { fingerprintOf, type LivenessSocket } from './incarnation.ts'
+import { fingerprintOf, type LivenessSocket, livenessPrefix } from './incarnation.ts'
+import type { LivenessFiles } from './liveness-sweep.ts'
 
 export type ProbeResult =
   /**
@@ -29,4 +30,14 @@ export async function probe(sockets: readonly LivenessSocket[]): Promise<ProbeRe
   }
   // Check the fingerprints again, because the refusal may have come from a file that was replaced during the probe.
   return { type: refused === sockets.length && areThere() ? 'dead' : 'unsure' }
+}
+
+/** Describes the liveness sockets in `directory` for the sweep. */
+export function socketFilesIn(directory: string): LivenessFiles {
+  const isStale = async (path: string): Promise<boolean> => {
+    const outcome = await dial(path)
+    if (typeof outcome === 'object') outcome.destroy()
+    return outcome === 'ECONNREFUSED'
+  }
+  return { directory, prefix: livenessPrefix, isStale }
 }

@@ -3,18 +3,18 @@ import { commonFolder, hasOneProcessTable } from '../../base/platform.ts'
 import type { Clock } from '../../ports/clock.ts'
 import {
   countIncarnationUsers,
-  forgetIncarnation,
   incarnationOfProcess,
   livenessDirectory,
   socketsOf,
   supportsLivenessSockets,
 } from './incarnation.ts'
-import { livenessFileOf, watchLivenessFile } from './liveness-file.ts'
+import { livenessFileOf, pidFilesIn, watchLivenessFile } from './liveness-file.ts'
 import type { LivenessProbe, LivenessState } from './liveness-probe.ts'
-import { LivenessSweep } from './liveness-sweep.ts'
+import { startSweeping } from './liveness-sweep.ts'
+import { socketFilesIn } from './socket-probe.ts'
 import { watchLivenessSockets } from './socket-watch.ts'
 
-/** Whether this process has started sweeping the sockets of dead processes. */
+/** Whether this process has started sweeping the files of dead processes. */
 let isSweeping = false
 
 export class SystemLivenessProbe implements LivenessProbe {
@@ -28,7 +28,7 @@ export class SystemLivenessProbe implements LivenessProbe {
     const incarnation = incarnationOfProcess()
     if (incarnation === undefined) return undefined
     countIncarnationUsers(1)
-    if (!isSweeping && supportsLivenessSockets(livenessDirectory)) new LivenessSweep(livenessDirectory).start()
+    if (!isSweeping) startSweeping(hasOneProcessTable() ? pidFilesIn(commonFolder()) : socketFilesIn(livenessDirectory))
     isSweeping = true
     return `${incarnation}:${crashDelayMs}`
   }
@@ -50,10 +50,6 @@ export class SystemLivenessProbe implements LivenessProbe {
       return watchLivenessSockets(sockets, this.#clock, found)
     const timer = this.#clock.setTimer(0, () => found(sockets === undefined ? 'unseen' : 'alive'))
     return () => timer.cancel()
-  }
-
-  forget(text: string): void {
-    forgetIncarnation(partsOf(text).incarnation)
   }
 }
 

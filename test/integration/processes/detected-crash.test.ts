@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { livenessDirectory, supportsLivenessSockets } from '../../../lib/runtime/liveness/incarnation.ts'
+import { incarnationOfProcess } from '../../../lib/runtime/liveness/incarnation.ts'
 import { built } from '../../support/bundle.ts'
 import { kill } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -30,7 +30,7 @@ describe('a killed process', function () {
   afterEach(killStarted)
 
   before(function () {
-    if (!supportsLivenessSockets(livenessDirectory)) this.skip()
+    if (incarnationOfProcess() === undefined) this.skip()
   })
 
   it('loses its lock to another process on the same machine before its session times out', async () => {
@@ -55,5 +55,19 @@ describe('a killed process', function () {
     await kill(await started({ name: 'one', folder: folder.path }, create))
     await using coord = await joinEnsemble({ name: 'one', storage: new FileStorage(folder.path) })
     assert.equal(await coord.create('/here', undefined, { mode: 'ephemeral' }), '/here')
+  })
+
+  it('gets its locks back in every ensemble that it had joined', async () => {
+    using folder = new TempFolder()
+    const shares = ['orders', 'billing'].map((name) => folder.at(name))
+    await kill(
+      await ran(`
+        for (const share of ${JSON.stringify(shares)})
+          await (await joinEnsemble({ share, sessionTimeoutMs: ${sessionTimeoutMs}, crashDelayMs: 0 })).lock('/import')`),
+    )
+    for (const share of shares) {
+      await using coord = await joinEnsemble({ share })
+      assert.equal((await coord.lock('/import', { timeoutMs: 60_000 })).held, true)
+    }
   })
 })

@@ -9,7 +9,6 @@ import { Scheduler } from '../../../../lib/testing/scheduler.ts'
 /** A liveness probe whose states the test controls. Every incarnation has a crash delay of 1 s. */
 class ScriptedLiveness implements LivenessProbe {
   readonly watched = new Map<string, (state: LivenessState) => void>()
-  readonly forgotten: string[] = []
 
   own(): undefined {}
 
@@ -26,10 +25,6 @@ class ScriptedLiveness implements LivenessProbe {
   watch(life: string, found: (state: LivenessState) => void): () => void {
     this.watched.set(life, found)
     return () => this.watched.delete(life)
-  }
-
-  forget(life: string): void {
-    this.forgotten.push(life)
   }
 
   tell(life: string, state: LivenessState): void {
@@ -80,7 +75,6 @@ describe('the process crash reporter', () => {
     deaths.note(two, undefined)
     await scheduler.advance(5000)
     assert.equal(reports.length, 3)
-    assert.deepEqual(lives.forgotten, ['a'])
     assert.equal(lives.watched.size, 0)
   })
 

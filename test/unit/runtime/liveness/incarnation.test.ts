@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, linkSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { basename } from 'node:path'
 import { dial } from '../../../../lib/base/local-socket.ts'
 import {
   createLivenessSockets,
@@ -13,13 +12,11 @@ import {
   socketsOf,
   supportsLivenessSockets,
 } from '../../../../lib/runtime/liveness/incarnation.ts'
-import { LivenessSweep } from '../../../../lib/runtime/liveness/liveness-sweep.ts'
 import { probe } from '../../../../lib/runtime/liveness/socket-probe.ts'
 import { watchLivenessSockets } from '../../../../lib/runtime/liveness/socket-watch.ts'
 import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
 import { until } from '../../../integration/sockets/fixture.ts'
 import { kill } from '../../../support/children.ts'
-import { TempFolder } from '../../../support/temp-folder.ts'
 import { LivingProcesses } from '../living-process.ts'
 
 const live = `console.log(lives.incarnationOfProcess()); process.stdin.on('data', (text) => eval(String(text)))`
@@ -236,37 +233,5 @@ describe('socket-based process liveness detection', function () {
     assert.equal(socketsOf(`${name}:1.a:2.b`, '/dev/shm')?.[1]?.path, `/dev/shm/embedded-coord-${name}-b`)
     for (const text of ['', name, `${name}:1.a`, `../${name}:1.a:2.b`, `${name}:/:2.b`, `${name}:1.a:2.b\n`])
       assert.equal(socketsOf(text, '/dev/shm'), undefined)
-  })
-
-  it("deletes a process's sockets after two cleanup passes have found the process dead, but never while it is alive", async () => {
-    const [living, old] = await Promise.all([1, 2].map(() => processes.start(live)))
-    assert.ok(living !== undefined && old !== undefined)
-    using directory = new TempFolder()
-    const filesOf = ({ line }: typeof living): string[] =>
-      socketsFrom(line).map(({ path }) => {
-        const file = directory.at(basename(path))
-        symlinkSync(path, file)
-        return file
-      })
-    const [ofLiving, ofOld] = [filesOf(living), filesOf(old)]
-    const sweep = new LivenessSweep(directory.path)
-    assert.equal(await sweep.sweep(), 0)
-    await kill(old.child)
-    // The process may have just died, so its sessions still need the sockets as proof.
-    assert.equal(await sweep.sweep(), 0)
-    assert.equal(await sweep.sweep(), 2)
-    assert.deepEqual(
-      [...ofLiving, ...ofOld].map((file) => existsSync(file)),
-      [true, true, false, false],
-    )
-  })
-
-  it('deletes stale sockets in bounded batches until none are left', async () => {
-    using directory = new TempFolder()
-    for (let number = 0; number < 1500; number += 1) writeFileSync(directory.at(`embedded-coord-${number}-a`), '')
-    const sweep = new LivenessSweep(directory.path)
-    const removed = []
-    for (let time = 0; time < 4; time += 1) removed.push(await sweep.sweep())
-    assert.deepEqual(removed, [0, 1000, 0, 500])
   })
 })

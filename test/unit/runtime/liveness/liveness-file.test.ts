@@ -1,7 +1,8 @@
 /** PID-based liveness detection for systems with a single process table, such as macOS and Windows. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import {
   createLivenessFile,
   type LivenessFile,
@@ -37,7 +38,7 @@ describe('PID-file liveness detection', () => {
 
   it('reports a process as dead only after it has exited', async () => {
     await using children = new Children()
-    const child = children.add(spawn('sleep', ['1000']))
+    const child = children.add(spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1000)']))
     const found: string[] = []
     watchLivenessFile(lifeWith({ pid: child.pid }), clock, (state) => found.push(state))
     await until('it is seen', () => found.length > 0)
@@ -64,24 +65,18 @@ describe('PID-file liveness detection', () => {
     assert.equal(await firstState(removed), 'unseen')
   })
 
-  it('deletes files older than a day, unless their process is still running', () => {
-    const [living, dead] = [lifeWith(), lifeWith({ pid: 2 ** 30 })]
+  it('keeps the file of a crashed process when the next process starts, however long the first had run', () => {
+    const dead = lifeWith({ pid: 2 ** 30 })
+    utimesSync(dead.path, 0, 0)
     lifeWith()
-    assert.equal(readdirSync(directory.path).length, 3)
-    for (const { path } of [living, dead]) utimesSync(path, 0, 0)
-    lifeWith()
-    assert.equal(readdirSync(directory.path).length, 3)
-    assert.deepEqual(
-      [living, dead].map(({ path }) => existsSync(path)),
-      [true, false],
-    )
+    assert.ok(existsSync(dead.path))
   })
 
   it('rejects malformed process identifiers, including path traversal attempts', () => {
     const name = '0'.repeat(32)
-    assert.equal(livenessFileOf(`file-${name}:1.a`, '/tmp')?.path, `/tmp/coord-process-${name}`)
+    assert.equal(livenessFileOf(`file-${name}:1.a`, '/tmp')?.path, join('/tmp', `coord-process-${name}`))
     for (const text of ['', name, `file-${name}`, `file-../${name}:1.a`, `file-${name}:/`, `file-${name}:1.a\n`])
       assert.equal(livenessFileOf(text, '/tmp'), undefined)
-    assert.equal(createLivenessFile('/nowhere'), undefined)
+    assert.equal(createLivenessFile(directory.at('missing')), undefined)
   })
 })
