@@ -5,6 +5,7 @@
  * See storage-shared/store-fault.ts for the meaning of the codes.
  */
 import { CoordError } from '../../lib/base/errors.ts'
+import { readOnlyAdvice } from '../../lib/base/file-systems.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 
 /** Converts any error from reading the store at `location` to a `CoordError`. */
@@ -21,7 +22,10 @@ export function asCoordError(error: unknown, location: string): CoordError {
   if (codes.has('LEVEL_CORRUPTION') || isCutShort(error)) {
     return new CoordError('COORD_STORE_DAMAGED', `the store ${location} is damaged: ${deepestMessage(error)}`, details)
   }
-  return new CoordError('COORD_STORE_FAILED', `the store ${location} failed: ${deepestMessage(error)}`, details)
+  const reason = deepestMessage(error)
+  // LevelDB reports a system error only as text.
+  const hint = codes.has('EROFS') || reason.endsWith('Read-only file system') ? ` (${readOnlyAdvice})` : ''
+  return new CoordError('COORD_STORE_FAILED', `the store ${location} failed: ${reason}${hint}`, details)
 }
 
 /** Whether a read failed because the database is corrupt or could not be opened. */

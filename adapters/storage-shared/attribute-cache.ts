@@ -4,18 +4,8 @@
  * revalidate the file with the server (close-to-open consistency).
  */
 import fs from 'node:fs/promises'
+import { identifyFileSystem } from '../../lib/base/file-systems.ts'
 import { isLinux } from '../../lib/base/platform.ts'
-
-/** The `statfs` type numbers of local file systems, whose `stat` results are never stale. */
-const localTypes: ReadonlySet<number> = new Set([
-  0xef53, // ext2, ext3, ext4
-  0x5846_5342, // XFS
-  0x9123_683e, // Btrfs
-  0x2fc1_2fc1, // ZFS
-  0xf2f5_2010, // F2FS
-  0x0102_1994, // tmpfs
-  0x794c_7630, // overlayfs
-])
 
 /**
  * Whether `stat` may return stale results in `directory`. An unknown file system is assumed to cache attributes. Only
@@ -24,8 +14,7 @@ const localTypes: ReadonlySet<number> = new Set([
 export async function mayCacheAttributes(directory: string): Promise<boolean> {
   if (!isLinux()) return false
   try {
-    // 32-bit systems sign-extend the type.
-    return !localTypes.has((await fs.statfs(directory)).type >>> 0)
+    return !(await identifyFileSystem(directory)).isLocal
   } catch {
     return true
   }

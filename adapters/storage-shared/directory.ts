@@ -2,36 +2,39 @@
 import { mkdir, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { syncDirectory } from '../../lib/base/sync-directory.ts'
+import { codeOf } from '../../lib/base/system-errors.ts'
 
 /**
  * Durably creates `directory`, an absolute path, unless it exists. The directory is accessible only to the current
  * user, because a store may hold passwords. Missing parents are created if `createsParents` is true.
  */
 export async function createStoreDirectory(directory: string, createsParents: boolean): Promise<void> {
-  const parents = dirname(directory)
-  let firstParent: string | undefined
+  await (createsParents ? createWithParents : create)(directory, 0o700)
+}
+
+/**
+ * Creates one level at a time, because each new entry must be synced. A recursive `mkdir` does not reliably identify
+ * the new entries: on Windows, it returns a path in another notation (`\\?\C:\…`).
+ */
+async function createWithParents(directory: string, mode?: number): Promise<void> {
   try {
-    if (!(await createPrivate(directory))) return
+    await create(directory, mode)
   } catch (error) {
-    if (!createsParents || (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    firstParent = await mkdir(parents, { recursive: true })
-    await createPrivate(directory)
-  }
-  const top = firstParent === undefined ? parents : dirname(firstParent)
-  for (let parent = parents; ; parent = dirname(parent)) {
-    await syncDirectory(parent)
-    if (parent === top) return
+    const parent = dirname(directory)
+    // A root can be missing too, such as an unmapped drive on Windows.
+    if (codeOf(error) !== 'ENOENT' || parent === directory) throw error
+    await createWithParents(parent)
+    await create(directory, mode)
   }
 }
 
-/** Creates a directory that only the current user can access. Returns false if the directory already existed. */
-async function createPrivate(directory: string): Promise<boolean> {
+async function create(directory: string, mode?: number): Promise<void> {
   try {
-    await mkdir(directory, { mode: 0o700 })
-    return true
+    await mkdir(directory, mode)
   } catch (error) {
-    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST' && (await stat(directory)).isDirectory()
-    if (exists) return false
+    // The code is not always EEXIST: Windows reports EPERM for the root of a drive.
+    if ((await stat(directory).catch(() => undefined))?.isDirectory() === true) return
     throw error
   }
+  await syncDirectory(dirname(directory))
 }

@@ -20,7 +20,7 @@ import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { commonFolder } from './platform.ts'
+import { commonFolder, isLinux, isWindows } from './platform.ts'
 
 /** The size of `sun_path`: the maximum length of an abstract address, including its leading NUL. */
 const abstractBytesMax = 108
@@ -77,16 +77,16 @@ function detectForms(): readonly AddressForm[] | undefined {
 }
 
 /** The addresses that a process must bind, in this order, to own `name`. Only Linux has more than one. */
-export function localAddresses(name: string, platform: NodeJS.Platform = process.platform): readonly string[] {
-  return platform === 'linux' ? supportedForms().map((form) => form(name)) : [localAddress(name, platform)]
+export function localAddresses(name: string): readonly string[] {
+  return isLinux() ? supportedForms().map((form) => form(name)) : [localAddress(name)]
 }
 
 /**
  * Returns the address for `name` on platforms other than Linux: a named pipe on Windows, and a socket file elsewhere.
  * Socket files are placed in `commonFolder()`, whose path is short enough for the 103-byte socket path limit of macOS.
  */
-export function localAddress(name: string, platform: NodeJS.Platform = process.platform): string {
-  return platform === 'win32' ? `\\\\.\\pipe\\embedded-coord-${name}` : join(commonFolder(), `embedded-coord-${name}`)
+export function localAddress(name: string): string {
+  return isWindows() ? `\\\\.\\pipe\\embedded-coord-${name}` : join(commonFolder(), `embedded-coord-${name}`)
 }
 
 /** The `Flags` column of a listening socket in the kernel's socket table (`__SO_ACCEPTCON`). */
@@ -97,11 +97,8 @@ const listeningFlags = '00010000'
  * undefined if the kernel's socket table is unreadable. Call this after binding `localAddresses(name)`, so that if two
  * processes race for the name, at least one detects the other.
  */
-export function hasUnreachableListener(
-  name: string,
-  platform: NodeJS.Platform = process.platform,
-): boolean | undefined {
-  if (platform !== 'linux') return false
+export function hasUnreachableListener(name: string): boolean | undefined {
+  if (!isLinux()) return false
   const supported = supportedForms()
   // /proc/net/unix prints NUL bytes as `@`.
   const unreachable = allForms

@@ -10,20 +10,14 @@
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { isWindows } from '../base/platform.ts'
-
-/**
- * The macOS flag `O_EXLOCK`, which Node.js does not export. With `O_NONBLOCK`, `open` either locks the file or fails
- * immediately.
- */
-const exclusive = isWindows() ? 0 : 0x20 | constants.O_NONBLOCK
+import { exclusiveOpenFlags } from '../base/platform.ts'
 
 /**
  * Creates and locks a file that contains the host's socket address. Returns a function that releases the lock, after
  * which other processes consider the host dead.
  */
 export function writeHostFile(path: string, address: string): () => void {
-  const file = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | exclusive, 0o600)
+  const file = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | exclusiveOpenFlags(), 0o600)
   writeSync(file, address)
   return () => closeSync(file)
 }
@@ -43,7 +37,7 @@ export function readHostFile(path: string): Promise<string | undefined> {
 export function hasEnded(path: string, code: string): boolean {
   if (code !== 'ENOENT' && code !== 'ECONNREFUSED') return false
   try {
-    closeSync(openSync(path, constants.O_RDONLY | exclusive))
+    closeSync(openSync(path, constants.O_RDONLY | exclusiveOpenFlags()))
     return true
   } catch {
     return false

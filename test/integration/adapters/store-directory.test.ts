@@ -13,12 +13,13 @@ import { FileStore } from '../../../adapters/storage-file/file-store.ts'
 import { NodeFiles } from '../../../adapters/storage-file/files.ts'
 import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import { mayCacheAttributes } from '../../../adapters/storage-shared/attribute-cache.ts'
+import { createStoreDirectory } from '../../../adapters/storage-shared/directory.ts'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
 import { lock } from '../../../adapters/storage-shared/lock.ts'
 import { isLinux } from '../../../lib/base/platform.ts'
 import type { Storage, StorageChange } from '../../../lib/ports/index.ts'
 import { copyInUse } from '../../support/copy-in-use.ts'
-import { capturedWarnings, replaced, systemError } from '../../support/system-faults.ts'
+import { capturedWarnings, failing, replaced, systemError } from '../../support/system-faults.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 import { replacements, storeKinds } from './store-kinds.ts'
 
@@ -62,8 +63,29 @@ describe('store directory protection', () => {
     }
   })
 
+  it('rejects a path whose root does not exist, such as an unmapped drive', async () => {
+    using _ = failing(fs.promises, 'mkdir', 'ENOENT', '')
+    using _stat = failing(fs.promises, 'stat', 'ENOENT', '')
+    await assert.rejects(createStoreDirectory(directory(), true), { code: 'ENOENT' })
+  })
+
+  it('syncs the entry of every directory that it creates', async () => {
+    const synced: unknown[] = []
+    using _ = replaced(fs.promises, 'open', (open) => (path, flags) => {
+      synced.push(path)
+      return open(path, flags)
+    })
+    await createStoreDirectory(folder.at('a', 'b', 'store'), true)
+    assert.deepEqual(synced, [folder.path, folder.at('a'), folder.at('a', 'b')])
+  })
+
   for (const kind of storeKinds) {
     describe(kind.name, () => {
+      it('recommends a writable volume if the file system is read-only', async () => {
+        using _ = failing(fs.promises, 'mkdir', 'EROFS', directory())
+        await assert.rejects(tracked(kind.create(directory())).open(), { ...failed, message: /a writable volume/ })
+      })
+
       const logFiles = (): string[] => readdirSync(directory()).filter((name) => kind.logFile.test(name))
       const harms: Record<string, (directory: string, backup: string) => void> = {
         ...replacements,
@@ -342,12 +364,6 @@ describe('store directory protection', () => {
     mock.method(fs.promises, 'readlink', () => Promise.reject(systemError('ENOMEM')))
     syncBuiltinESMExports()
     await assert.rejects(lock(folder.path), { code: 'ENOMEM' })
-  })
-
-  it('fails to lock the directory if it cannot check whether a 0.1.0 process holds the lock', async function () {
-    if (!isLinux()) this.skip()
-    fs.symlinkSync('lock', folder.at('lock'))
-    await assert.rejects(lock(folder.path, 'darwin'), /ELOOP/)
   })
 })
 

@@ -23,7 +23,10 @@ function fill(): void {
 const remount = (mode: string): unknown => execFileSync('mount', ['-o', `remount,${mode}`, folder])
 
 remount('ro')
-await assert.rejects(joinEnsemble({ share }), { code: 'COORD_STORE_FAILED', message: /read-only file system/ })
+await assert.rejects(joinEnsemble({ share }), {
+  code: 'COORD_STORE_FAILED',
+  message: /read-only file system.*on a writable volume/,
+})
 remount('rw')
 fill()
 await assert.rejects(joinEnsemble({ share }), {

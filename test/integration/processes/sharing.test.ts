@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
@@ -50,6 +50,14 @@ describe('a member shared between processes', function () {
     assert.deepEqual([lock.held, next.held, coord.member.pid], [true, true, process.pid])
     assert.deepEqual(Buffer.from((await coord.getData(path)).data ?? []), Buffer.from('x'))
     assert.match(coord.explain().reason, new RegExp(`^process ${process.pid} hosts the member$`))
+  })
+
+  it('lets a process join after the host’s socket file was deleted from /tmp, and keeps all locks', async function () {
+    if (process.platform !== 'darwin') this.skip()
+    await started(share, "await coord.lock('/locks/host')")
+    rmSync(readFileSync(join(share, 'host-1'), 'utf8'))
+    const coord = await joined()
+    assert.equal((await coord.getChildren('/locks/host')).children.length, 1)
   })
 
   it('keeps a process’s locks when its multiRead result exceeds the request size limit', async () => {

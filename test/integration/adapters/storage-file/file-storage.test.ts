@@ -325,22 +325,20 @@ describe('FileStorage', () => {
       await second.close()
     })
 
-    for (const platform of process.platform === 'linux' ? (['linux', 'darwin'] as const) : [process.platform]) {
-      it(`locks the directory exclusively on ${platform}, even if its path exceeds the Unix socket path limit`, async () => {
-        using directory = new TempFolder()
-        const deep = directory.at('d'.repeat(120))
-        await mkdir(deep)
-        for (const place of [directory.path, deep]) {
-          const held = await lock(place, platform)
-          await assert.rejects(lock(place, platform), { code: 'COORD_STORE_LOCKED' })
-          await held.release()
-          await (await lock(place, platform)).release()
-        }
-        assert.deepEqual(await readdir(directory.path), ['d'.repeat(120)])
-      })
-    }
+    it('locks the directory exclusively, even if its path exceeds the Unix socket path limit', async () => {
+      using directory = new TempFolder()
+      const deep = directory.at('d'.repeat(120))
+      await mkdir(deep)
+      for (const place of [directory.path, deep]) {
+        const held = await lock(place)
+        await assert.rejects(lock(place), { code: 'COORD_STORE_LOCKED' })
+        await held.release()
+        await (await lock(place)).release()
+      }
+      assert.deepEqual(await readdir(directory.path), ['d'.repeat(120)])
+    })
 
-    if (process.platform === 'linux') {
+    if (process.platform !== 'win32') {
       it('keeps the path locked after the directory is deleted and recreated', async () => {
         using directory = new TempFolder()
         const store = directory.at('store')
@@ -355,7 +353,9 @@ describe('FileStorage', () => {
         await using coord = await joinEnsemble({ storage: new FileStorage(store, { segmentBytes }) })
         assert.equal(coord.state, 'connected')
       })
+    }
 
+    if (process.platform === 'linux') {
       it('detects a directory lock held by a 0.1.0 process, regardless of that process’s Node.js version', async () => {
         using directory = new TempFolder()
         const { dev, ino } = await stat(directory.path, { bigint: true })
@@ -396,25 +396,6 @@ describe('FileStorage', () => {
         }
       })
     }
-
-    it('takes over the lock if the lock’s socket file is stale', async function () {
-      if (process.platform === 'win32') this.skip()
-      using directory = new TempFolder()
-      const { dev, ino } = await stat(directory.path, { bigint: true })
-      const name = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
-      await writeFile(`/tmp/embedded-coord-${name}`, '')
-      const held = await lock(directory.path, 'darwin')
-      await assert.rejects(lock(directory.path, 'darwin'), { code: 'COORD_STORE_LOCKED' })
-      await held.release()
-    })
-
-    it('detects a directory lock held by a 0.1.0 process on macOS', async function () {
-      if (process.platform === 'win32') this.skip()
-      using directory = new TempFolder()
-      const server = createServer().listen(directory.at('lock'))
-      await assert.rejects(lock(directory.path, 'darwin'), { code: 'COORD_STORE_LOCKED' })
-      await new Promise((resolve) => server.close(resolve))
-    })
 
     it('LG14: rejects writes from the previous process once another process opens the store, even without a working directory lock', async () => {
       using directory = new TempFolder()

@@ -91,7 +91,10 @@ describe('the files that record lock holders across restarts (SystemHolderFiles)
 
   it('cause an error when a write fails transiently, for example with ENOSPC', () => {
     using _ = failing(fs, 'writeFileSync', 'ENOSPC', folder.path)
-    assert.throws(() => new SystemHolderFiles(directories).begin().write(register), { code: 'ENOSPC' })
+    assert.throws(() => new SystemHolderFiles(directories).begin().write(register), {
+      code: 'ENOSPC',
+      message: `cannot record lock holders in ${directories.join(' or ')}: ENOSPC: injected`,
+    })
   })
 
   it('are recognized as updated even if they are rewritten within one clock tick', () => {
