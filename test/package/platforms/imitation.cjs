@@ -1,19 +1,13 @@
 /**
- * Makes a Linux process, its threads and its child processes see the behaviour of macOS or Windows: `IMITATE=win32 node
- * --require ./test/package/platforms/imitation.cjs`. It models only documented behaviour and does not replace testing
- * on those systems.
+ * Makes a Linux process, its threads and its child processes see the behaviour of macOS: `node --require
+ * ./test/package/platforms/imitation.cjs`. It models only documented behaviour and does not replace testing on a Mac.
  */
 const { ChildProcess } = require('node:child_process')
 const fs = require('node:fs')
 const { syncBuiltinESMExports } = require('node:module')
 const net = require('node:net')
-const { tmpdir } = require('node:os')
 const nodePath = require('node:path')
 const workerThreads = require('node:worker_threads')
-
-const imitated = process.env['IMITATE']
-const isWindows = imitated === 'win32'
-if (!isWindows && imitated !== 'darwin') throw new Error('IMITATE must be darwin or win32')
 
 const failure = (code, what) => Object.assign(new Error(`${code}: ${what}`), { code })
 
@@ -50,107 +44,34 @@ for (const name of Object.keys(fs.promises)) {
   })
 }
 
-if (isWindows) {
-  Object.assign(process.env, { TEMP: tmpdir(), ProgramData: tmpdir() })
-  for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) process[name] = undefined
-
-  // A virus scanner briefly locks each new file.
-  const seen = new Set()
-  replace(fs.promises, 'rename', (original) => async (from, to) => {
-    if (!seen.has(`${from}`)) {
-      seen.add(`${from}`)
-      throw failure('EPERM', `operation not permitted, rename '${from}' -> '${to}'`)
-    }
-    seen.delete(`${from}`)
-    return original(from, to)
-  })
-
-  // Windows files have no POSIX owner or mode.
-  const plain = (stat) => {
-    if (stat === undefined) return stat
-    const isBig = typeof stat.mode === 'bigint'
-    stat.uid = isBig ? 0n : 0
-    stat.gid = stat.uid
-    stat.mode = isBig ? (stat.mode & ~0o7777n) | 0o666n : (stat.mode & ~0o7777) | 0o666
-    return stat
+// Emulates O_EXLOCK with flock(2) semantics: the lock lasts as long as the file is open.
+const exclusive = 0x20
+const locks = new Map()
+const listen = Reflect.get(net.Server.prototype, 'listen')
+replace(fs, 'openSync', (original) => (path, flags, mode) => {
+  if (typeof flags !== 'number' || (flags & exclusive) === 0) return original(path, flags, mode)
+  const file = original(path, flags & ~exclusive, mode)
+  const lock = net.createServer().on('error', () => {})
+  listen.call(lock, { path: `\0locked-${fs.fstatSync(file).ino}`, exclusive: true }).unref()
+  if (lock.listening) locks.set(file, lock)
+  else {
+    fs.closeSync(file)
+    throw failure('EAGAIN', `open '${path}'`)
   }
-  for (const name of ['statSync', 'lstatSync', 'fstatSync'])
-    replace(
-      fs,
-      name,
-      (original) =>
-        (...args) =>
-          plain(original(...args)),
-    )
-  for (const name of ['stat', 'lstat'])
-    replace(
-      fs.promises,
-      name,
-      (original) =>
-        async (...args) =>
-          plain(await original(...args)),
-    )
-
-  // Windows cannot open a directory as a file.
-  const refuse = (path) => {
-    if (fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw failure('EISDIR', `open '${path}'`)
-  }
-  replace(fs, 'openSync', (original) => (path, ...rest) => {
-    refuse(path)
-    return original(path, ...rest)
-  })
-  replace(fs, 'open', (original) => (path, ...rest) => {
-    try {
-      refuse(path)
-    } catch (error) {
-      return process.nextTick(rest.at(-1), error)
-    }
-    return original(path, ...rest)
-  })
-  replace(fs.promises, 'open', (original) => async (path, ...rest) => {
-    refuse(path)
-    return original(path, ...rest)
-  })
-}
-
-if (!isWindows) {
-  // Emulates O_EXLOCK with flock(2) semantics: the lock lasts as long as the file is open.
-  const exclusive = 0x20
-  const locks = new Map()
-  const listen = Reflect.get(net.Server.prototype, 'listen')
-  replace(fs, 'openSync', (original) => (path, flags, mode) => {
-    if (typeof flags !== 'number' || (flags & exclusive) === 0) return original(path, flags, mode)
-    const file = original(path, flags & ~exclusive, mode)
-    const lock = net.createServer().on('error', () => {})
-    listen.call(lock, { path: `\0locked-${fs.fstatSync(file).ino}`, exclusive: true }).unref()
-    if (lock.listening) locks.set(file, lock)
-    else {
-      fs.closeSync(file)
-      throw failure('EAGAIN', `open '${path}'`)
-    }
-    return file
-  })
-  replace(fs, 'closeSync', (original) => (file) => {
-    locks.get(file)?.close()
-    locks.delete(file)
-    original(file)
-  })
-}
+  return file
+})
+replace(fs, 'closeSync', (original) => (file) => {
+  locks.get(file)?.close()
+  locks.delete(file)
+  original(file)
+})
 
 // --- Sockets
 
-const pipe = /^[\\/]{2}[.?][\\/]pipe[\\/]/
 const socketPathBytesMax = 103
 
-/**
- * Maps a socket path of the simulated system to a Linux address. Named pipes become abstract sockets, because both
- * disappear with their process.
- */
+/** Throws unless macOS accepts the socket path. */
 function imitatedPath(path) {
-  if (isWindows) {
-    if (!pipe.test(path)) throw failure('EACCES', `permission denied ${path}`)
-    return `\0windows-${path.replace(pipe, '')}`
-  }
   if (path.startsWith('\0') || Buffer.byteLength(path) > socketPathBytesMax) throw failure('EINVAL', `connect ${path}`)
   return path
 }
@@ -185,14 +106,7 @@ function connect(original) {
       process.nextTick(() => socket.destroy(error))
       return socket
     }
-    const socket = original({ ...options, path }, ...rest)
-    const { emit } = socket
-    // On Windows, connecting to a pipe with no server fails with ENOENT.
-    socket.emit = function (event, error, ...more) {
-      if (isWindows && event === 'error' && error.code === 'ECONNREFUSED') error.code = 'ENOENT'
-      return emit.call(this, event, error, ...more)
-    }
-    return socket
+    return original({ ...options, path }, ...rest)
   }
 }
 replace(net, 'connect', connect)
@@ -208,10 +122,10 @@ replace(
   'spawn',
   (original) =>
     function (options) {
-      const pairs = (options.envPairs ?? []).filter((pair) => !/^(?:IMITATE|NODE_OPTIONS)=/.test(pair))
+      const pairs = (options.envPairs ?? []).filter((pair) => !pair.startsWith('NODE_OPTIONS='))
       const { NODE_OPTIONS = '' } = process.env
       const nodeOptions = NODE_OPTIONS.includes(preload) ? NODE_OPTIONS : `${NODE_OPTIONS} ${preload}`
-      const envPairs = [...pairs, `IMITATE=${imitated}`, `NODE_OPTIONS=${nodeOptions}`]
+      const envPairs = [...pairs, `NODE_OPTIONS=${nodeOptions}`]
       return original.call(this, { ...options, envPairs })
     },
 )
@@ -219,25 +133,8 @@ const { Worker } = workerThreads
 workerThreads.Worker = class extends Worker {
   constructor(program, options = {}) {
     const execArgv = [...(options.execArgv ?? process.execArgv), '--require', __filename]
-    super(program, { ...options, execArgv, env: { ...(options.env ?? process.env), IMITATE: imitated } })
+    super(program, { ...options, execArgv })
   }
-}
-
-if (isWindows) {
-  // On Windows, each of these signals kills the process immediately, and no other signals exist.
-  const asSignal = (signal = 'SIGTERM') => {
-    if (signal === 0 || ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGKILL'].includes(signal)) return signal && 'SIGKILL'
-    throw failure('ENOSYS', `kill ${signal}`)
-  }
-  replace(process, 'kill', (original) => (pid, signal) => original.call(process, pid, asSignal(signal)))
-  replace(
-    ChildProcess.prototype,
-    'kill',
-    (original) =>
-      function (signal) {
-        return original.call(this, asSignal(signal))
-      },
-  )
 }
 
 // Packages with platform-specific binaries must keep using those of the real platform.
@@ -246,5 +143,5 @@ process.env.ESBUILD_BINARY_PATH ??= nodePath.resolve(
   `node_modules/@esbuild/${process.platform}-${process.arch}/bin/esbuild`,
 )
 
-Object.defineProperty(process, 'platform', { value: imitated })
+Object.defineProperty(process, 'platform', { value: 'darwin' })
 syncBuiltinESMExports()
