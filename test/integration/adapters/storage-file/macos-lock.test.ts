@@ -37,7 +37,11 @@ describe('the store lock on macOS', () => {
     const { held, sockets } = await lockAndList()
     await held.release()
     for (const path of sockets) writeFileSync(path, '')
-    return { [Symbol.dispose]: () => sockets.forEach((path) => void rmSync(path, { force: true })) }
+    return {
+      [Symbol.dispose]() {
+        for (const path of sockets) rmSync(path, { force: true })
+      },
+    }
   }
 
   const failingConnections = (code: string): Disposable =>
