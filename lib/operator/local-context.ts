@@ -15,6 +15,7 @@ export function localContext(operating: Operating): RecipeContext {
   const { clock, pid, entropy, requestTimeoutMs } = operating
   return {
     owner: operating,
+    rootOwner: operating,
     // The cast is safe because this context is passed only to code that reads.
     session: readsOf(operating) as RecipeSession,
     root: '',

@@ -7,7 +7,7 @@ export type KeyCommand = DecisionRequest<'keyValue'>['commands'][number]
 export type KeyResult = DecisionAnswer<'keyValue'>['results'][number]
 
 /** The action of a command. The numbers are stored in the log and must not change. */
-export const actions = { set: 0, setIfAbsent: 1, delete: 2, add: 3 } as const
+export const actions = { set: 0, setIfAbsent: 1, delete: 2, add: 3, setKeepingTtl: 4, get: 5 } as const
 
 /** The outcome of a command. The numbers are stored in snapshots and must not change. */
 export const outcomes = {

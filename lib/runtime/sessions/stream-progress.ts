@@ -5,6 +5,7 @@
  *
  * One notification applies to all of a session's streams. No notifications are sent while the log does not advance.
  */
+import { queueMicrotask } from '../../base/ambient.ts'
 import { CoalescedTask } from '../../base/coalesced-task.ts'
 import type { Clock } from '../../ports/clock.ts'
 
@@ -23,6 +24,39 @@ const reportsPerMs = 2
 /** Progress notifications are not rate-limited while at most this many sessions have open streams. */
 const unspacedReportsMax = 10
 const reportsPerTurn = 100
+
+/** A session's next immediate notification is delayed by a millisecond for each this many active streams. */
+const activeStreamsPerMs = 100
+
+/**
+ * Schedules the notifications that follow a session's deliveries. A notification lists every lagging stream, so a burst
+ * across thousands of streams would take quadratic time if notifications were not spaced out.
+ */
+export class PromptProgress {
+  readonly #task: CoalescedTask
+  #notBefore = Number.NEGATIVE_INFINITY
+  #timer: { cancel(): void } | undefined
+
+  /** `report` sends a notification, and returns the number of streams that it had to check. */
+  constructor(clock: Pick<Clock, 'now' | 'setTimer'>, report: () => number) {
+    const schedule = (run: () => void): void => {
+      const delayMs = this.#notBefore - clock.now()
+      if (delayMs > 0) this.#timer = clock.setTimer(delayMs, run)
+      else queueMicrotask(run)
+    }
+    this.#task = new CoalescedTask(schedule, () => {
+      this.#notBefore = Math.floor(report() / activeStreamsPerMs) + clock.now()
+    })
+  }
+
+  schedule(): void {
+    this.#task.schedule()
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+  }
+}
 
 export class StreamProgress {
   readonly #clock: Pick<Clock, 'now' | 'defer' | 'setTimer'>
@@ -49,6 +83,11 @@ export class StreamProgress {
   delete(reporter: ProgressReporter): void {
     this.#reporters.delete(reporter)
     if (this.#reporters.size === 0) this.#cancelTimer()
+  }
+
+  /** Creates the scheduler of a session's immediate notifications. */
+  createPrompt(report: () => number): PromptProgress {
+    return new PromptProgress(this.#clock, report)
   }
 
   /** Schedules a round of notifications. Called when the log has advanced. */

@@ -26,6 +26,7 @@ import {
   protectedSubmission,
   records,
   stored,
+  topicRecords,
 } from './samples.ts'
 
 interface Golden {
@@ -67,6 +68,7 @@ add('stored sessions with owners', ownedSessions, store.encodeRecords, store.dec
 add('stored decisions', decisionRecords, store.encodeRecords, store.decodeRecords)
 add('stored job records', jobRecords, store.encodeRecords, store.decodeRecords)
 add('stored key-value answer', keyValueRecords, store.encodeRecords, store.decodeRecords)
+add('stored topic answer', topicRecords, store.encodeRecords, store.decodeRecords)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)
 
 const lists = {
