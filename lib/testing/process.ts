@@ -97,6 +97,7 @@ export class VirtualProcess {
 
   /** Moves the wall clock forward, or back if `ms` is negative. */
   jumpWallClock(ms: number): void {
+    if (!Number.isFinite(ms)) throw new TypeError(`ms must be a finite number, not ${String(ms)}`)
     this.#wallJumpMs += ms
   }
 
@@ -119,7 +120,7 @@ export class VirtualProcess {
   #newClock(): Clock {
     const { offsetMs, rate, boot } = this.#options
     // The simulation starts on 2026-01-01 UTC.
-    const wall = (): number => 1_767_225_600_000 + Math.floor(this.#scheduler.now * rate) + this.#wallJumpMs
+    const wall = (): number => 1_767_225_600_000 + Math.floor(this.#scheduler.now * rate + this.#wallJumpMs)
     const sources = {
       monotonic: (): number => offsetMs + this.#awakeMs * rate,
       wall,

@@ -6,13 +6,16 @@ import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 export type KeyCommand = DecisionRequest<'keyValue'>['commands'][number]
 export type KeyResult = DecisionAnswer<'keyValue'>['results'][number]
 
-/** The action of a command. The numbers are stored in the log and must not change. */
+/**
+ * The action of a command. The numbers are stored in the log and must not change. The actions after `add` require
+ * feature level 6.
+ */
 export const actions = { set: 0, setIfAbsent: 1, delete: 2, add: 3, setKeepingTtl: 4, get: 5 } as const
 
 /** The outcome of a command. The numbers are stored in snapshots and must not change. */
 export const outcomes = {
   applied: 0,
-  /** The command's condition was false, or there was no key to delete. */
+  /** The command's condition was false, or there was no key to delete or read. */
   skipped: 1,
   /** An ACL forbids the command. */
   denied: 2,
@@ -42,3 +45,9 @@ export const storeLimits: StoreLimits = { keys: 250_000, bytes: 128 * 1024 * 102
 
 /** The maximum number of commands per operation. All of them are evaluated in one event-loop turn. */
 export const commandsMax = 500
+
+/**
+ * The maximum total size of the values that `delete` and `get` return in one response. Every replica retains a response
+ * until the client has received it, and a session's retained responses must fit into one snapshot record.
+ */
+export const returnedBytesMax = 0x4000

@@ -27,16 +27,16 @@ describe('a key-value store', () => {
     }
   })
 
-  test('applies ifAbsent and ifValue atomically', async (a, b) => {
-    assert.equal(await a.set('k', 1, { ifValue: 1 }), false)
+  test('applies ifAbsent and ifEquals atomically', async (a, b) => {
+    assert.equal(await a.set('k', 1, { ifEquals: 1 }), false)
     const won = await Promise.all([a.set('k', 'a', { ifAbsent: true }), b.set('k', 'b', { ifAbsent: true })])
     assert.notEqual(won[0], won[1])
     const [winner, loser] = won[0] ? ['a', 'b'] : ['b', 'a']
-    assert.equal(await a.set('k', 1, { ifValue: loser }), false)
-    assert.equal(await a.delete('k', { ifValue: loser }), undefined)
-    assert.equal(await a.set('k', null, { ifValue: winner }), true)
-    assert.equal(await a.delete('k', { ifValue: 0 }), undefined)
-    assert.equal(await a.delete('k', { ifValue: null }), null)
+    assert.equal(await a.set('k', 1, { ifEquals: loser }), false)
+    assert.equal(await a.delete('k', { ifEquals: loser }), undefined)
+    assert.equal(await a.set('k', null, { ifEquals: winner }), true)
+    assert.equal(await a.delete('k', { ifEquals: 0 }), undefined)
+    assert.equal(await a.delete('k', { ifEquals: null }), null)
   })
 
   test('accepts any string as a key', async (a, b) => {
@@ -53,7 +53,7 @@ describe('a key-value store', () => {
     await Promise.all([...tooLarge.map((call) => assert.rejects(call, { code: 'COORD_TOO_LARGE' })), ...fitting])
     const values = await Promise.all(['a', 'b', 'c'].map((key) => a.get(key)))
     assert.ok(values.every((value, index) => value === 'abc'.charAt(index).repeat(499_998)))
-    assert.equal(await a.set('a', 'b'.repeat(499_998), { ifValue: 'a'.repeat(499_998) }), true)
+    assert.equal(await a.set('a', 'b'.repeat(499_998), { ifEquals: 'a'.repeat(499_998) }), true)
   })
 
   test('returns a large deleted value to only one of two concurrent delete() calls', async (a, b) => {
@@ -220,9 +220,9 @@ describe('a key-value store', () => {
     const typed = coord.namespace('/typed', { valueEncoding: 'cbor' }).keyValue('codes')
     const value = new Map([['at', new Date(5)]])
     await Promise.all([typed.set('map', value), typed.set('n', 300)])
-    assert.deepEqual([await a.get('map'), await typed.delete('map', { ifValue: value })], [undefined, value])
+    assert.deepEqual([await a.get('map'), await typed.delete('map', { ifEquals: value })], [undefined, value])
     assert.deepEqual([(await typed.add('n')).value, await typed.get('n')], [301, 301])
-    assert.equal(await typed.set('n', -0, { ifValue: 301 }), true)
+    assert.equal(await typed.set('n', -0, { ifEquals: 301 }), true)
     const raw = coord.namespace('/raw', { valueEncoding: 'view' }).keyValue('codes')
     await raw.set('k', Uint8Array.of(1))
     ;(await raw.get('k', { consistency: 'session' }))?.fill(9)
@@ -253,7 +253,7 @@ describe('a key-value store', () => {
   test('rejects invalid arguments', async (a) => {
     await assert.rejects(a.get(1 as never), /key must be a string/)
     await assert.rejects(a.set('k', undefined), /use delete/)
-    await assert.rejects(a.set('k', 1, { ifAbsent: true, ifValue: 1 }), /mutually exclusive/)
+    await assert.rejects(a.set('k', 1, { ifAbsent: true, ifEquals: 1 }), /mutually exclusive/)
     await assert.rejects(a.set('k', 1, { ttl: 5 } as never), /ttlMs/)
     for (const ttlMs of [0, -1, 0.5, 2 ** 41]) await assert.rejects(a.set('k', 1, { ttlMs }), /ttlMs/)
     await assert.rejects(a.add('k', 0.5), /amount/)
