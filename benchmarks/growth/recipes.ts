@@ -42,6 +42,34 @@ export const recipes: readonly Case[] = [
     each(count, async () => (await coord.semaphore('/permits', 10).acquire()).release()),
   ),
   alone('rateLimit: one use of each key', 33_334, withKeys),
+  alone('topic: one message to each of many topics', 1000, (coord, count) =>
+    each(count, (index) => coord.topic(`/users/${index}`).publish('')),
+  ),
+  {
+    name: 'topic: single messages beside many subscriptions',
+    size: 1000,
+    prepare: async (coord, count) => {
+      let onMessage = nothing
+      await each(count, (index) => coord.topic(`/users/${index}`).subscribe(() => onMessage()))
+      return async () => {
+        for (let sent = 0; sent < count; sent += 1)
+          await Promise.all([
+            new Promise<void>((resolve) => (onMessage = resolve)),
+            coord.topic('/users/0').publish(''),
+          ])
+      }
+    },
+  },
+  alone('topic: many subscriptions, and one message for each', 1000, async (coord, count) => {
+    const received: Promise<void>[] = []
+    await each(count, (index) => {
+      let onMessage = nothing
+      received.push(new Promise((resolve) => (onMessage = resolve)))
+      return coord.topic(`/users/${index}`).subscribe(() => onMessage())
+    })
+    await each(count, (index) => coord.topic(`/users/${index}`).publish(''))
+    await Promise.all(received)
+  }),
   alone('counter', 1000, async (coord, count) => {
     const counter = coord.counter('/counter')
     await each(count, () => counter.add(1))

@@ -3,7 +3,7 @@
  * without a version. Such a write is unconditional, which is rarely intended. It cannot be rejected, because released
  * programs may rely on it.
  */
-import { emitWarning } from '../base/ambient.ts'
+import { emitWarning } from '../base/warnings.ts'
 
 const advice = {
   version: 'Check the version before the call. To match any version, omit the option or pass -1.',
@@ -27,5 +27,8 @@ export function warnOfUndefinedGuard<G extends Guard>(
 ): void {
   if (options?.[guard] !== undefined || !hasOption(options, guard) || warnedGuards.has(guard)) return
   warnedGuards.add(guard)
-  emitWarning(`A write has the option ${guard}: undefined, so it is applied without that condition. ${advice[guard]}`)
+  emitWarning(
+    'COORD_WARN_INVALID_VALUE',
+    `A write has the option ${guard}: undefined, so it is applied without that condition. ${advice[guard]}`,
+  )
 }

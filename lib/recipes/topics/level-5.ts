@@ -2,43 +2,55 @@
  * Publishes with znode operations, for ensembles below feature level 6, which lack the `topic` operation.
  *
  * A message node expires by its TTL, so a write can fail and need a retry that later messages must not overtake. Only
- * writes to recently written nodes are therefore pipelined, because those nodes cannot have expired.
+ * writes to recently written nodes are therefore pipelined. They are conditional on the node's czxid, so that they all
+ * fail and are retried in order if the application deletes the node.
  */
-import { ignoring, type RecipeContext } from '../common/context.ts'
+import { ignoring, type RecipeContext, type RecipeSession, type Stat } from '../common/context.ts'
 import { createIn } from '../common/parents.ts'
 import { nameOf, parentOf } from '../common/paths.ts'
 
 const messageNode = { mode: 'persistent-ttl', ttlMs: 600_000 } as const
 
 export class NodeWriter {
-  /** The paths that have been written in the current period, which is half as long as the TTL. */
-  #recent = new Set<string>()
+  /** The czxids of the nodes that have been written in the current period, which is half as long as the TTL. */
+  #recent = new Map<string, bigint>()
   #periodEnd = Number.NEGATIVE_INFINITY
+  #lastUnpipelined: Promise<unknown> = Promise.resolve()
 
   /** Resolves with the zxid of the write. Calls `block` if later messages must wait for this write. */
-  write(
+  async write(
     context: RecipeContext,
     path: string,
     data: Uint8Array | undefined,
-    block: (written: Promise<unknown>) => void,
+    block: (until: Promise<unknown>) => void,
   ): Promise<bigint> {
-    if (context.clock.now() >= this.#periodEnd) {
-      this.#recent = new Set()
-      this.#periodEnd = context.clock.now() + messageNode.ttlMs / 2
+    const { session, clock } = context
+    if (clock.now() >= this.#periodEnd)
+      [this.#recent, this.#periodEnd] = [new Map(), clock.now() + messageNode.ttlMs / 2]
+    const [recent, token] = [this.#recent, this.#recent.get(path)]
+    if (token !== undefined) {
+      const update = session.multi([{ type: 'setData', path, data }], { ifHeld: { path, token } })
+      const results = await update.catch(ignoring('COORD_LOCK_LOST'))
+      if (results !== undefined) return results[0].stat.mzxid
     }
-    const recent = this.#recent
-    const written = writeNode(context, path, data)
-    if (!recent.has(path)) block(written.then(() => recent.add(path)))
-    return written
+    const written = this.#lastUnpipelined.then(() => writeNode(context, session, path, data))
+    this.#lastUnpipelined = written.then(({ czxid }) => recent.set(path, czxid)).catch(() => {})
+    block(this.#lastUnpipelined)
+    return (await written).mzxid
   }
 }
 
-async function writeNode(context: RecipeContext, path: string, data: Uint8Array | undefined): Promise<bigint> {
-  for (const { session } = context; ; ) {
+async function writeNode(
+  context: RecipeContext,
+  session: RecipeSession,
+  path: string,
+  data?: Uint8Array,
+): Promise<Stat> {
+  for (;;) {
     const stat = await session.setData(path, data).catch(ignoring('COORD_NO_NODE'))
-    if (stat !== undefined) return stat.mzxid
+    if (stat !== undefined) return stat
     const creation = createIn(context, session, parentOf(path), nameOf(path), data, messageNode)
     const created = await creation.catch(ignoring('COORD_NODE_EXISTS'))
-    if (created !== undefined) return created.stat.mzxid
+    if (created !== undefined) return created.stat
   }
 }

@@ -9,10 +9,11 @@ export type KeyCall =
       readonly type: 'set'
       readonly value: number
       readonly ttlMs?: number | undefined
+      readonly keepTtl?: boolean | undefined
       readonly ifAbsent?: boolean | undefined
-      readonly ifValue?: number | undefined
+      readonly ifEquals?: number | undefined
     }
-  | { readonly type: 'delete'; readonly ifValue?: number | undefined }
+  | { readonly type: 'delete'; readonly ifEquals?: number | undefined }
   | { readonly type: 'add'; readonly ttlMs?: number | undefined }
 
 export interface RecordedCall {
@@ -45,9 +46,10 @@ function apply(state: State, { call, began }: RecordedCall): readonly [State, un
     case 'clear':
       return [absent, undefined]
     case 'delete':
-      return (call.ifValue ?? value) === value ? [absent, value] : [state, undefined]
+      return (call.ifEquals ?? value) === value ? [absent, value] : [state, undefined]
     case 'set':
-      if (call.ifAbsent === true ? value !== undefined : (call.ifValue ?? value) !== value) return [state, false]
+      if (call.ifAbsent === true ? value !== undefined : (call.ifEquals ?? value) !== value) return [state, false]
+      if (call.keepTtl === true && value !== undefined) return [{ ...state, value: call.value }, true]
       return [{ value: call.value, expiresAt: earliestExpiry(began, call.ttlMs) }, true]
     case 'add':
       if (value === undefined) return [{ value: 1, expiresAt: earliestExpiry(began, call.ttlMs) }, 1]

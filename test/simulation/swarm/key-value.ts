@@ -11,9 +11,10 @@ const ttlMsMax = 1_500
 
 async function perform(store: KeyValue<number>, key: string, call: KeyCall): Promise<unknown> {
   if (call.type === 'add') return (await store.add(key, 1, { ttlMs: call.ttlMs })).value
-  if (call.type === 'delete') return store.delete(key, { ifValue: call.ifValue })
+  const condition = 'ifEquals' in call && call.ifEquals !== undefined ? { ifEquals: call.ifEquals } : {}
+  if (call.type === 'delete') return store.delete(key, condition)
   if (call.type !== 'set') return call.type === 'get' ? store.get(key) : store.clear()
-  return store.set(key, call.value, { ttlMs: call.ttlMs, ifAbsent: call.ifAbsent, ifValue: call.ifValue })
+  return store.set(key, call.value, { ttlMs: call.ttlMs, keepTtl: call.keepTtl, ifAbsent: call.ifAbsent, ...condition })
 }
 
 export const keyValue: WorkloadFactory = (world) => {
@@ -24,13 +25,16 @@ export const keyValue: WorkloadFactory = (world) => {
 
   const draw = (key: string, history: ReadonlySet<RecordedCall>): KeyCall => {
     const seen = [...history].map(({ result }) => result).filter((result) => typeof result === 'number')
-    const ifValue = random.chance(0.5) ? seen.at(-1) : undefined
+    // The digits of a condition are often a prefix or an extension of the value's digits, which must not match.
+    const last = seen.at(-1) ?? 1
+    const ifEquals = random.chance(0.6) ? random.pick([last, last, Math.floor(last / 10), last * 10]) : undefined
     const ttlMs = key.startsWith('expiring') || random.chance(0.3) ? random.pick([100, 400, ttlMsMax]) : undefined
     if (random.chance(0.003)) return { type: 'clear' }
     const type = random.pick(['get', 'get', 'get', 'set', 'set', 'add', 'add', 'add', 'delete'] as const)
-    if (type !== 'set') return type === 'get' ? { type } : type === 'add' ? { type, ttlMs } : { type, ifValue }
+    if (type !== 'set') return type === 'get' ? { type } : type === 'add' ? { type, ttlMs } : { type, ifEquals }
     lastValue += 1_000
-    return { type, value: lastValue, ttlMs, ifValue, ifAbsent: ifValue === undefined && random.chance(0.5) }
+    const keepTtl = random.chance(0.3)
+    return { type, value: lastValue, ttlMs, keepTtl, ifEquals, ifAbsent: ifEquals === undefined && random.chance(0.5) }
   }
 
   const lane = async (life: Life): Promise<void> => {

@@ -8,7 +8,7 @@ import { type DecideOperation, ttlMsMax } from '../../../../lib/core/tree/operat
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 import { encodeRecords, readRecords } from '../../../../lib/wire/stored.ts'
-import { bytes, check, create, Fixture, remove, setData } from '../tree/fixture.ts'
+import { bytes, check, create, Fixture, remove, setData, stampOf } from '../tree/fixture.ts'
 
 const set = (name: string, value: string, more: Partial<KeyCommand> = {}): KeyCommand => ({
   ...{ action: actions.set, name, ttlMs: 0, value: bytes(value) },
@@ -53,7 +53,7 @@ describe('the keyValue operation', () => {
     'a name with a slash': operationOf([set('a/b', 'a')]),
     'a relative name': operationOf([set('..', 'a')]),
     'a name with NUL': operationOf([set('a\0', 'a')]),
-    'an unknown action': operationOf([set('a', 'a', { action: 4 })]),
+    'an unknown action': operationOf([set('a', 'a', { action: 6 })]),
     'a set without a value': operationOf([set('a', 'a', { value: undefined })]),
     'a conditional set without a value': operationOf([{ action: actions.setIfAbsent, name: 'a', ttlMs: 0 }]),
     'an amount that is not an integer': operationOf([add('a', '1.5')]),
@@ -70,6 +70,22 @@ describe('the keyValue operation', () => {
       const { result, changes } = withStore().write(operation)
       assert.deepEqual([result.type === 'error' && result.code, changes], ['COORD_BAD_ARGUMENTS', []])
     })
+
+  it('rejects the actions of feature level 6 in an entry of level 5', () => {
+    for (const action of [actions.setKeepingTtl, actions.get]) {
+      const fixture = withStore()
+      const request = fixture.writeRequest(operationOf([set('a', 'a', { action })]))
+      const { result } = fixture.state.apply({ ...stampOf(100), level: 5 }, request)
+      assert.equal(result.type === 'error' && result.code, 'COORD_BAD_ARGUMENTS')
+    }
+  })
+
+  it('does not match a condition that is a prefix or an extension of the value', () => {
+    const fixture = withStore()
+    run(fixture, set('a', '4711'))
+    for (const expected of ['', '4', '471', '47110'].map(bytes))
+      assert.deepEqual(run(fixture, set('a', '1', { expected }), { ...del('a'), expected }), ['skipped', 'skipped'])
+  })
 
   it('refuses to use an ephemeral node as a store, or an ephemeral, container or non-leaf node as a key', () => {
     const fixture = withStore()
@@ -90,6 +106,8 @@ describe('the keyValue operation', () => {
     ['compare a key with a wrong value', set('old', '2', { expected: bytes('0') }), '', 'r'],
     ['find that a key exists', set('old', '2', { action: actions.setIfAbsent }), 'c', ''],
     ['add to a key', add('old', '1'), '', 'rw'],
+    ['read a key', { ...del('old'), action: actions.get }, '', 'r'],
+    ['overwrite a key and keep its TTL', set('old', '2', { action: actions.setKeepingTtl, ttlMs: 5 }), '', 'w'],
     ['delete a key', del('old'), 'd', 'r'],
   ]
   for (const [label, command, onStore, onKey] of needs)

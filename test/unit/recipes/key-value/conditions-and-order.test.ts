@@ -1,0 +1,138 @@
+/** Conditions, the order of a client's reads and writes, large values, and views of a key-value store. */
+import assert from 'node:assert/strict'
+import { warnedGuards } from '../../../../lib/api/guards.ts'
+import type { Coord } from '../../../../lib/index.ts'
+import type { KeyValue } from '../../../../lib/recipes/index.ts'
+import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { followerOf } from '../../../support/coords.ts'
+import { capturedWarnings } from '../../../support/system-faults.ts'
+
+const start = () => createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs: 1, sessionTimeoutMs: 60_000 })
+type Ensemble = Awaited<ReturnType<typeof start>>
+const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
+
+function test(
+  title: string,
+  run: (store: KeyValue<unknown>, coord: Coord<unknown>, ensemble: Ensemble) => Promise<void>,
+) {
+  it(title, async () => {
+    await using ensemble = await start()
+    const coord = followerOf(ensemble.coords)
+    await ensemble.until(run(coord.keyValue('codes'), coord, ensemble), 300_000)
+  })
+}
+
+describe('a condition that is undefined', () => {
+  test('is rejected as ifEquals', async (store) => {
+    await store.set('k', '4711')
+    await assert.rejects(store.delete('k', { ifEquals: undefined }), TypeError)
+    await assert.rejects(store.set('k', 1, { ifEquals: undefined }), TypeError)
+    await assert.rejects(store.delete('k', { ifEquals: 1, ifValue: 1 }), /mutually exclusive/)
+    assert.equal(await store.get('k'), '4711')
+  })
+
+  test('causes one warning as ifValue, version or ifHeld, and keeps its meaning', async (store, coord) => {
+    await coord.create('/a')
+    const cases: [string, () => Promise<unknown>][] = [
+      ['ifValue', () => store.set('k', 1, { ifValue: undefined })],
+      ['ifValue', () => store.delete('k', { ifValue: undefined })],
+      ['version', () => coord.setData('/a', 1, { version: undefined })],
+      ['version', () => coord.create('/b').then(() => coord.delete('/b', { version: undefined }))],
+      ['version', () => coord.multi([{ type: 'check', path: '/a', version: undefined }])],
+      ['version', () => coord.transaction().setData('/a', 1, undefined).commit()],
+      ['ifHeld', () => coord.multi([{ type: 'check', path: '/a' }], { ifHeld: undefined })],
+    ]
+    for (const [guard, write] of cases) {
+      using warnings = capturedWarnings()
+      warnedGuards.clear()
+      await store.set('other', 1, { ifAbsent: true, ifValue: undefined })
+      assert.equal(await store.delete('other', { ifValue: 2 }), undefined)
+      await coord.transaction().setData('/a', 1).check('/a').commit()
+      assert.equal(warnings.messages.join(), '')
+      await write()
+      await write()
+      assert.equal(warnings.messages.filter((text) => text.includes(`${guard}: undefined`)).length, 1)
+    }
+  })
+})
+
+describe('a key-value store', () => {
+  test("keeps a key's expiry with keepTtl, and applies ttlMs only to a new key", async (store, _, ensemble) => {
+    await Promise.all([store.set('old', 1, { ttlMs: 1_000 }), store.set('permanent', 1)])
+    await ensemble.sleep(600)
+    assert.equal(await store.set('old', 2, { keepTtl: true, ifEquals: 1 }), true)
+    for (const key of ['permanent', 'new']) await store.set(key, 2, { keepTtl: true, ttlMs: 100 })
+    assert.deepEqual([await store.get('old'), await store.get('new')], [2, 2])
+    await ensemble.sleep(600)
+    assert.deepEqual(await store.keys(), ['permanent'])
+  })
+
+  for (const length of [1, 20_000])
+    test(`answers alternating reads and writes of a key in order and in batches (${length} bytes)`, async (store, _, ensemble) => {
+      const values = range(100).map((index) => `${index}`.padEnd(length))
+      const began = ensemble.now
+      const calls = values.map((value) => [store.get('k'), store.set('k', value), store.get('k'), store.delete('k')])
+      assert.deepEqual(
+        await Promise.all(calls.flat()),
+        values.flatMap((value) => [undefined, true, value, value]),
+      )
+      assert.ok(ensemble.now - began < 100, `${ensemble.now - began} virtual ms`)
+    })
+
+  test('does not let clear() overtake a read', async (store) => {
+    const [, value] = await Promise.all([store.set('k', 1), store.get('k'), store.clear()])
+    assert.equal(value, 1)
+  })
+
+  for (const length of [2_000, 20_000])
+    test(`deletes values of ${length} bytes in about as many writes as storing them takes`, async (store, _, ensemble) => {
+      const values = range(200).map((index) => `${index}`.padEnd(length))
+      await store.set('first', 1)
+      const began = ensemble.now
+      await Promise.all(values.map((value, index) => store.set(`${index}`, value)))
+      const stored = ensemble.now
+      assert.deepEqual(await Promise.all(values.map((_value, index) => store.delete(`${index}`))), values)
+      assert.ok(ensemble.now - stored <= 3 * (stored - began), `${ensemble.now - stored}, ${stored - began} virtual ms`)
+    })
+
+  test('returns each large value once while another process overwrites and deletes the keys', async (store, coord, ensemble) => {
+    const other = (ensemble.coords.find((candidate) => candidate !== coord) as Coord<unknown>).keyValue('codes')
+    const deleted: unknown[] = []
+    const churn = async (own: KeyValue<unknown>, name: string): Promise<void> => {
+      for (const round of range(30)) {
+        await own.set('k', `${name}${round}`.padEnd(20_000))
+        const [value] = await Promise.all([own.delete('k'), own.set('k', `${name}${round}+`.padEnd(20_000))])
+        if (value !== undefined) deleted.push(value)
+      }
+    }
+    await Promise.all([churn(store, 'a'), churn(other, 'b')])
+    assert.ok(deleted.length >= 30)
+    assert.equal(new Set(deleted).size, deleted.length)
+    assert.match(String(await store.get('k')), /^[ab]29\+/)
+  })
+
+  test("updates the client's views before a write resolves", async (store, coord) => {
+    await store.set('k', 0)
+    const view = await coord.treeCache('/key-value/codes')
+    const writes: [() => Promise<unknown>, unknown][] = [
+      [() => store.set('k', 1), 1],
+      [() => store.add('k'), 2],
+      [() => store.delete('k'), undefined],
+      [() => store.set('k', 3), 3],
+      [() => store.clear(), undefined],
+      [() => coord.topic('/key-value/codes/k').publish(1), undefined],
+    ]
+    for (const [write, expected] of writes) {
+      await write()
+      assert.deepEqual([view.get('k'), view.stale], [expected, false])
+    }
+    assert.equal(view.get('k/message'), 1)
+  })
+})
+
+describe('a test ensemble', () => {
+  test('keeps serving after its wall clocks jump by a fraction of a millisecond', async (store, _, ensemble) => {
+    for (const coord of ensemble.coords) ensemble.jumpWallClock(coord, 500.5)
+    assert.equal(await store.set('k', 1), true)
+  })
+})

@@ -1,0 +1,53 @@
+/** The cost of topics, in virtual time and in counted work. */
+import assert from 'node:assert/strict'
+import { MessageReader } from '../../../../lib/recipes/topics/message-reader.ts'
+import { SessionReads } from '../../../../lib/runtime/sessions/session-reads.ts'
+import { WatchStream } from '../../../../lib/runtime/sessions/watch-streams.ts'
+import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { followerOf } from '../../../support/coords.ts'
+
+const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
+
+/** Counts the uses of a method or getter. */
+function counted(prototype: object, name: string): Disposable & { count: number } {
+  const original = Object.getOwnPropertyDescriptor(prototype, name) as PropertyDescriptor
+  const counter = { count: 0, [Symbol.dispose]: () => void Object.defineProperty(prototype, name, original) }
+  Object.defineProperty(prototype, name, {
+    get() {
+      counter.count += 1
+      return Reflect.get(Object.defineProperty({}, name, original), name, this)
+    },
+  })
+  return counter
+}
+
+describe('the cost of a topic', () => {
+  it('is a few round trips for a burst to many new topics', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs: 1 })
+    const [coord, began] = [followerOf(ensemble.coords), ensemble.now]
+    const offsets = await ensemble.until(
+      Promise.all(range(300).map((user) => coord.topic(`/users/${user}`).publish(1))),
+    )
+    assert.ok(offsets.every((offset, index) => offset > (offsets[index - 1] ?? 0n)))
+    assert.ok(ensemble.now - began < 20, `${ensemble.now - began} virtual ms`)
+  })
+
+  it('does not depend on the number of idle subscriptions, and needs few pulls', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const received: unknown[] = []
+    const subscribe = (user: number) => coord.topic(`/users/${user}`).subscribe((message) => received.push(message))
+    await ensemble.until(Promise.all(range(500).map(subscribe)))
+    await ensemble.advance(1_000)
+    using checks = counted(WatchStream.prototype, 'isCaughtUp')
+    using advances = counted(MessageReader.prototype, 'onProgress')
+    using pulls = counted(SessionReads.prototype, 'pullStream')
+    for (const number of range(50)) {
+      await ensemble.until(coord.topic('/users/0').publish(number))
+      await ensemble.advance(10)
+    }
+    assert.deepEqual(received, range(50))
+    assert.ok(checks.count < 500 && advances.count < 500, `${checks.count} checks, ${advances.count} advances`)
+    assert.ok(pulls.count <= 3, `${pulls.count} pulls`)
+  })
+})
