@@ -10,9 +10,10 @@ import { failure } from '../tree/failure.ts'
 import type { ErrorResult } from '../tree/operation.ts'
 import { isNodeName } from '../tree/path.ts'
 import { featureLevel, featureLevels } from '../zab/features.ts'
-import { carriedList, fullUntil, ownList, withCarriedList, withOwnList } from './key-periods.ts'
+import { fullUntil, isCarried, ownList, withOwnList } from './key-periods.ts'
 import type { KeyTable } from './key-table.ts'
 import { type LegacyUses, legacyUses } from './legacy-limits.ts'
+import { carriedList, withCarriedList } from './level-5.ts'
 import {
   bounded,
   countingAt,
@@ -55,6 +56,7 @@ export class LimitOperation {
   readonly #now: number
   readonly #roundedTo: number
   readonly #isLevel4: boolean
+  readonly #isLevel5: boolean
   readonly #legacy: LegacyUses | undefined
 
   constructor(keys: KeyTable, context: EvaluationContext, path: string, request: Request, serial: number) {
@@ -67,6 +69,7 @@ export class LimitOperation {
     this.#now = clockMs
     this.#roundedTo = Math.ceil(request.perMs / partsOfPeriod)
     this.#isLevel4 = level < featureLevels['0.3.0']
+    this.#isLevel5 = level === featureLevels['0.3.0']
     this.#legacy = legacyUses(context, path, this.#isLevel4 ? undefined : request.perMs)
     this.end = clockMs + request.perMs + request.lateMs
   }
@@ -119,13 +122,16 @@ export class LimitOperation {
     const live = this.#live(key)
     const deniedUntil = fullUntil(live, perMs)
     if (deniedUntil !== undefined) return { granted: 0, left: 0, moreMs: deniedUntil - now }
-    const carried = this.#isLevel4 || live.length === 0 ? undefined : carriedList(live, now, perMs)
+    const carried = this.#isLevel5 && live.length > 0 ? carriedList(live, now, perMs) : undefined
     let own = this.#counting(key, live) ?? [this.#serial, perMs]
     let free = limit - countOf(own) - (carried === undefined ? 0 : countOf(carried))
     const granted = uses === 0 || !hasRoom ? 0 : Math.max(0, Math.min(calls, Math.floor(free / uses)))
     if (granted > 0) {
       own = withMore(own, this.#endOfGrant(own), granted * uses)
-      this.#store(key, withCarriedList(live, perMs, carried && bounded(carried)), own)
+      const others = this.#isLevel5
+        ? withCarriedList(live, perMs, carried && bounded(carried))
+        : live.filter((list) => !isCarried(list))
+      this.#store(key, others, own)
       free -= granted * uses
     }
     const missing = granted < calls ? uses - free : 1

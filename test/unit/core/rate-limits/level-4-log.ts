@@ -1,5 +1,5 @@
 /**
- * A fixed log of rate-limit operations that feature level 5 evaluates differently: mixed periods, invalid keys, legacy
+ * A fixed log of rate-limit operations that each feature level evaluates differently: mixed periods, invalid keys, legacy
  * nodes, ACLs and quotas.
  */
 import { createHash } from 'node:crypto'
@@ -10,7 +10,7 @@ import { Random } from '../../../../lib/testing/random.ts'
 import { bytes, create, Fixture } from '../tree/fixture.ts'
 
 /** Returns a digest of all answers and changes. */
-export function replayAtLevel4(): string {
+export function replayAtLevel(level: number): string {
   const random = new Random(4, 'limits')
   const below = (max: number): number => Math.floor(random.random() * max)
   const fixture = new Fixture()
@@ -18,7 +18,7 @@ export function replayAtLevel4(): string {
   let [counter, clockMs] = [10, 10]
   const apply = (operation: Operation): void => {
     counter += 1
-    const stamp = { zxid: zxidOf(1, counter), timeMs: 1000 + clockMs, clockMs, level: 4 }
+    const stamp = { zxid: zxidOf(1, counter), timeMs: 1000 + clockMs, clockMs, level }
     const { result, changes } = fixture.state.apply(stamp, fixture.writeRequest(operation))
     const outcome = result.type === 'decide' ? result.answer : result.type
     digest.update(JSON.stringify([outcome, changes.map(({ type, path, data }) => [type, path, [...(data ?? [])]])]))

@@ -7,7 +7,7 @@ import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { decodeRecords, encodeRecords } from '../../../../lib/wire/stored.ts'
 import { bytes, create, Fixture } from '../tree/fixture.ts'
-import { replayAtLevel4 } from './level-4-log.ts'
+import { replayAtLevel } from './level-4-log.ts'
 import { walkLimits } from './limiter-walk.ts'
 
 const seeds = Number(process.env['SEEDS'] ?? 60)
@@ -113,7 +113,23 @@ describe('the rate limiter in the replicated state machine', () => {
   })
 
   it('produces the same results as release 0.2.0 at feature level 4', () => {
-    assert.equal(replayAtLevel4(), '6f371a16a15d466c')
+    assert.equal(replayAtLevel(4), '6f371a16a15d466c')
+  })
+
+  it('produces the same results as release 0.3.0 at feature level 5', () => {
+    assert.equal(replayAtLevel(5), 'ae06b25e72d35f28')
+  })
+
+  it('grants the full limit of a longer period right after a shorter period has granted permits', () => {
+    const fixture = new Fixture()
+    const granted = Array.from({ length: 3 }, () => {
+      const pair = [grantedBy(fixture, { limit: 5 }), grantedBy(fixture, { perMs: 86_400_000 })]
+      fixture.skip(5000)
+      return pair.join()
+    })
+    assert.deepEqual(granted, ['1,1', '1,0', '1,0'])
+    const large = { limit: 1500, uses: 800, items: [{ key: 'bob', calls: 1 }] }
+    assert.deepEqual([grantedBy(fixture, large), grantedBy(fixture, { ...large, perMs: 60_000 })], [1, 1])
   })
 
   it("rejects a request if the session lacks write permission on the key's legacy rate limit znode", () => {

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict'
 import { FallbackRateLimit } from '../../../../lib/recipes/rate-limits/fallback.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { warningsDuring } from '../../../support/uncaught.ts'
-import { rateLimitCases } from '../rate-limit-cases.ts'
+import { rateLimitCases, singlePeriodCases } from '../rate-limit-cases.ts'
 
 describe('the znode-based fallback rate limit', () => {
   rateLimitCases((coord, name, options) => new FallbackRateLimit(coord.recipeContext(), name, options))
+  singlePeriodCases((coord, name, options) => new FallbackRateLimit(coord.recipeContext(), name, options))
 
   it('warns once if the same name is used with two different periods', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
