@@ -5,6 +5,7 @@
  */
 import { EventEmitter } from 'node:events'
 import { inContext } from '../base/ambient.ts'
+import { inEmittedTrace } from './trace-context.ts'
 
 type Listener = ((...args: unknown[]) => unknown) & { listener?: Listener }
 
@@ -33,7 +34,9 @@ function registering(method: 'addListener' | 'prependListener', isOnce: boolean)
       this.removeListener(event, listener)
       return Reflect.apply(original, this, args)
     }
-    const listener: Listener = inContext(isOnce ? once : original)
+    const listener: Listener = inContext(function (this: unknown, ...args: unknown[]) {
+      return inEmittedTrace(() => Reflect.apply(isOnce ? once : original, this, args))
+    })
     // `removeListener` finds the wrapper through this property, as it does for Node's own `once` wrappers.
     listener.listener = original
     return register.call(this, event, listener)

@@ -35,6 +35,8 @@ const idleWaitMs = 86_400_000
 
 /** A group of operations that must be written in the same transaction. */
 export interface PlannedWrite {
+  /** Called once the write is known to have been committed. */
+  readonly onCommitted?: (() => void) | undefined
   /** The id of the affected task, or `/` followed by the id of the affected worker. */
   readonly subject?: string | undefined
   readonly operations: readonly MultiOperation<Uint8Array>[]
@@ -233,6 +235,7 @@ export class Master {
       if (operations.length > 0)
         await waiter.session.multi(operations, { ifHeld: { path: waiter.path, token: waiter.token } })
       this.#quota.reset()
+      for (const write of batch) write.onCommitted?.()
     } catch (error) {
       // Warn of an exceeded quota, and rethrow unexpected errors. Conflicts and outages are expected, and the affected
       // writes are planned again.

@@ -38,6 +38,8 @@ export abstract class Planner implements WritePlanner {
   protected readonly changedWorkers = new Set<string>()
   protected readonly known: KnownWorkers
   protected readonly table: AssignmentTable
+  /** Callbacks to run once a planned operation has been committed. */
+  protected readonly afterCommit: WeakMap<Operation, () => void> = new WeakMap()
   readonly #inbox: string
   /** When to replan a task or worker even if it does not change. */
   readonly #deadlines = new DeadlineQueue()
@@ -92,7 +94,8 @@ export abstract class Planner implements WritePlanner {
     const writes: PlannedWrite[] = []
     let room = operationsMax
     const add: AddPlannedWrite = (subject, operations) => {
-      if (operations.length > 0) writes.push({ subject, operations })
+      const onCommitted = operations.map((operation) => this.afterCommit.get(operation)).find(Boolean)
+      if (operations.length > 0) writes.push({ subject, operations, ...(onCommitted && { onCommitted }) })
       for (const operation of operations) room -= weightOf(operation)
       return room > 0
     }

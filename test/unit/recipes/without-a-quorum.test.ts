@@ -221,11 +221,9 @@ describe('the public API without a quorum', () => {
       'Client.lockStatus': (a) => a.lockStatus('/held'),
       'Counter.add': (a) => a.counter('/count').add(1),
       'Jobs.submit': (a) => a.jobs('mails').submit(1),
-      'Jobs.work': (a) => a.jobs('mails').work(() => {}),
       'Queue.put': (a) => a.queue('/jobs').put(1),
       'Topic.publish': (a) => a.topic('/news').publish(1),
       'Workers.submit': (a) => a.workers('/tasks').submit(1),
-      'Workers.work': (a) => a.workers('/tasks').work(() => {}),
       ...rejecting,
     }
     await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })

@@ -1,7 +1,7 @@
 /** Trace propagation for jobs, using OpenTelemetry's API with a minimal context manager and propagator. */
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { type Context, context, createContextKey, propagation, ROOT_CONTEXT } from '@opentelemetry/api'
+import { type Context, context, createContextKey, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 
 const span = createContextKey('span')
@@ -34,6 +34,7 @@ describe('the trace context of a job', () => {
   after(() => {
     context.disable()
     propagation.disable()
+    trace.disable()
   })
 
   it('is propagated from the submission to every attempt', async () => {
@@ -54,7 +55,40 @@ describe('the trace context of a job', () => {
     assert.deepEqual(found, [
       ['x', 'request 1'],
       ['x', 'request 1'],
-      ['y', 'start'],
+      ['y', undefined],
+    ])
+  })
+
+  it('has a span for each run of a job or schedule, in which the failed listeners also run', async () => {
+    const ended: unknown[] = []
+    const startSpan = (name: string, _options: unknown, parent: Context) => {
+      let status = 'ok'
+      const setStatus = ({ message }: { message: string }) => {
+        status = message
+      }
+      const end = () => ended.push([name, parent.getValue(span), status])
+      return { name, setStatus, end, setAttribute() {}, recordException() {} }
+    }
+    trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan }) } as never)
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
+    const [a] = ensemble.coords
+    const active: unknown[] = []
+    const note = () =>
+      active.push([(trace.getActiveSpan() as { name?: string })?.name, context.active().getValue(span)])
+    await context.with(ROOT_CONTEXT.setValue(span, 'start'), async () => {
+      const worker = await ensemble.until(a.jobs('mails').work(() => Promise.reject(new Error('no')), { attempts: 1 }))
+      worker.on('failed', note)
+      a.schedule('report', { everyMs: 10_000 }, note)
+    })
+    await ensemble.until(context.with(ROOT_CONTEXT.setValue(span, 'request'), () => a.jobs('mails').submit('x')))
+    await ensemble.advance(11_000)
+    assert.deepEqual(ended, [
+      ['process mails', 'request', 'Error: no'],
+      ['schedule report', undefined, 'ok'],
+    ])
+    assert.deepEqual(active, [
+      ['process mails', 'request'],
+      ['schedule report', undefined],
     ])
   })
 })
