@@ -1,6 +1,6 @@
 /** Tests the host of a shared member with clients that send raw protocol messages. */
 import assert from 'node:assert/strict'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel, oldestCompatibleLevel } from '../../../lib/core/zab/features.ts'
 import type { MemberView } from '../../../lib/member-proxy/member-view.ts'
 import type { StopVerdict } from '../../../lib/operator/shapes.ts'
 import type { Channel } from '../../../lib/remote/protocol/channel.ts'
@@ -109,7 +109,7 @@ describe('the host process of a member that several processes share', () => {
     ]
     session.greet()
     viewer.send({ kind: 'look' })
-    current.send({ kind: 'look', level: 4 })
+    current.send({ kind: 'look', level: oldestCompatibleLevel })
     await ensemble.advance(10)
     assert.deepEqual(
       session.messages.map((message) => 'code' in message && message.code),
@@ -117,13 +117,13 @@ describe('the host process of a member that several processes share', () => {
     )
     const obstacles = [viewer, current].map(({ messages: [first] }) => (first as unknown as MemberView).obstacle?.code)
     assert.deepEqual(obstacles, ['COORD_PROTOCOL', undefined])
-    assert.equal(reception.commonFeatureLevel, 4)
+    assert.equal(reception.commonFeatureLevel, oldestCompatibleLevel)
     reception.close()
   })
 
   test('rejects a process that does not support the feature level of the store', async (ensemble) => {
-    const reception = receptionOf(ensemble, undefined, 5)
-    const viewers = [4, 5].map((level) => {
+    const reception = receptionOf(ensemble, undefined, featureLevel)
+    const viewers = [oldestCompatibleLevel, featureLevel].map((level) => {
       const viewer = visitorOf(ensemble, reception)
       viewer.send({ kind: 'look', level })
       return viewer
@@ -131,7 +131,7 @@ describe('the host process of a member that several processes share', () => {
     await ensemble.advance(10)
     const obstacles = viewers.map(({ messages: [first] }) => (first as unknown as MemberView).obstacle?.code)
     assert.deepEqual(obstacles, ['COORD_PROTOCOL', undefined])
-    assert.equal(reception.commonFeatureLevel, 4)
+    assert.equal(reception.commonFeatureLevel, oldestCompatibleLevel)
     reception.close()
   })
 
