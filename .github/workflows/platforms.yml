@@ -1,4 +1,4 @@
-# Runs the fast tests and the README's programs on real macOS and Windows machines. .ci/run only simulates these systems.
+# Runs the fast tests and the README's programs on real macOS and Windows machines. .ci/run uses a simulation and Wine.
 name: Platforms
 on:
   push:

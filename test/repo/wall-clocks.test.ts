@@ -12,7 +12,7 @@ const ownClock = /\b(wallNow|wallMs|Date\.now)\b/
 const othersClock = /\.timeMs\b|\b(mtime|ctime|submittedAt|changedAt)\b(?!:)/
 
 /** Legacy code is exempt, because it must keep the behaviour of older releases. */
-const ofReleased = /(^|\/)legacy-/
+const ofReleased = /(^|[\\/])legacy-/
 
 /**
  * Splits a file into its functions and methods, each with its comment. This relies on the formatter putting each

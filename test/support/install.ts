@@ -1,10 +1,16 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
-const npm = (cwd: string, ...args: string[]): void => {
-  execFileSync('npm', [...args, '--loglevel=error'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+/**
+ * Runs npm. On Windows, `npm` is a batch script, which only a shell can start, so this runs npm's own program. npm
+ * passes its path to scripts, and is otherwise installed next to `node.exe`.
+ */
+export function npm(cwd: string, ...args: string[]): void {
+  const program = process.env['npm_execpath'] ?? join(dirname(process.execPath), 'node_modules/npm/bin/npm-cli.js')
+  const [command, ...first] = process.platform === 'win32' ? ([process.execPath, program] as const) : (['npm'] as const)
+  execFileSync(command, [...first, ...args, '--loglevel=error'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
 }
 
 const install = (folder: string, ...packages: string[]): void =>

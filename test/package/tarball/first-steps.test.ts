@@ -3,11 +3,11 @@
  * installed, as ES modules and as CommonJS, on every supported Node.js version.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ended, readmePrograms, runTogether, type TogetherProgram, withFreePorts } from '../../repo/docs/together.ts'
-import { installPacked } from '../../support/install.ts'
+import { installPacked, npm } from '../../support/install.ts'
 
 /** Converts a program to CommonJS, which has no top-level `await`. */
 function asCommonJs(code: string): string {
@@ -19,16 +19,18 @@ function asCommonJs(code: string): string {
 
 describe("the README's quick start programs", () => {
   const platform = `${process.platform.replace('win32', 'win')}-${process.arch}`
+  const binaries = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`
+  const executable = process.platform === 'win32' ? 'node.exe' : 'node'
   const versions = [22, 24, 26]
   let installed = ''
   let folder = ''
   const ready: TogetherProgram[] = []
 
   before(async () => {
-    installed = installPacked(...versions.map((version) => `node-${version}@npm:node-${platform}@${version}`))
+    installed = installPacked(...versions.map((version) => `node-${version}@npm:${binaries}@${version}`))
     folder = join(installed, 'first-steps')
     mkdirSync(folder)
-    execFileSync('npm', ['init', '-y'], { cwd: folder, stdio: 'ignore' })
+    npm(folder, 'init', '-y')
     for (const [index, program] of readmePrograms.entries()) {
       const { code, ports } = await withFreePorts(program.code, program.processes)
       ready.push({ code, ports })
@@ -47,7 +49,8 @@ describe("the README's quick start programs", () => {
       // runtimes/matrix.test.ts already runs the ES modules on the other versions.
       if (version !== undefined && extension === 'mjs' && !process.env['CI_FULL']) continue
       it(`run as ${type} on ${version === undefined ? 'this Node' : `Node ${version}`}`, async () => {
-        const node = version === undefined ? process.execPath : join(installed, `node_modules/node-${version}/bin/node`)
+        const node =
+          version === undefined ? process.execPath : join(installed, `node_modules/node-${version}/bin/${executable}`)
         assert.equal(readmePrograms.length, 3)
         for (const [index, { processes, output }] of readmePrograms.entries()) {
           const start = (args: readonly string[], env: Record<string, string> = {}): ChildProcess =>

@@ -74,7 +74,8 @@ export async function runTogether(
   for (const { member } of members.values()) member.kill('SIGTERM')
   for (const { end } of members.values()) {
     const { code, output } = await end
-    assert.equal(code, program.includes('SIGTERM') ? 0 : 'SIGTERM', output)
+    // Windows ends a process without running its signal handlers.
+    assert.equal(code, program.includes('SIGTERM') && process.platform !== 'win32' ? 0 : 'SIGTERM', output)
   }
 }
 

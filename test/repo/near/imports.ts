@@ -15,7 +15,7 @@ export function importersOfAll(): ReadonlyMap<string, readonly string[]> {
   for (const folder of folders)
     for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
       if (!name.endsWith('.ts') || name.includes('node_modules')) continue
-      const file = posix.join(folder, name)
+      const file = posix.join(folder, name.replaceAll('\\', '/'))
       for (const [, from, dynamic] of readFileSync(file, 'utf8').matchAll(importing)) {
         const given = from ?? dynamic ?? ''
         const found = given.startsWith('.') ? posix.join(posix.dirname(file), given) : entries.get(given)

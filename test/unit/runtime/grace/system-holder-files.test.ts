@@ -47,7 +47,7 @@ describe('the files that record lock holders across restarts (SystemHolderFiles)
   it('are written to a fallback directory if the first directory is unwritable', () => {
     const [first = '', second = ''] = directories
     const pipe = join(first, 'coord-holders-.0')
-    execFileSync('mkfifo', [pipe])
+    if (process.platform !== 'win32') execFileSync('mkfifo', [pipe])
     assert.deepEqual(new SystemHolderFiles(directories).find(), [])
     rmSync(first, { recursive: true })
     const holderFiles = new SystemHolderFiles(directories)
