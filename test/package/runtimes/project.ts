@@ -25,6 +25,23 @@ export interface Started {
 
 const timeoutMs = 90_000
 
+/** Compiles the programs in programs/ into an application's folder. */
+export function compilePrograms(folder: string): void {
+  const sources = join(import.meta.dirname, 'programs')
+  buildSync({
+    entryPoints: readdirSync(sources).map((name) => join(sources, name)),
+    outdir: folder,
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    target: 'node20.19',
+    // Without the `paths` of tsconfig.json, `embedded-coord` is the installed package.
+    tsconfigRaw: {},
+    logLevel: 'error',
+  })
+}
+
 export class Project {
   #folder = ''
   readonly #isolated: string[] = []
@@ -46,19 +63,7 @@ export class Project {
 
   #install(): void {
     this.#folder = installPacked('classic-level@3', 'socket.io@4')
-    const sources = join(import.meta.dirname, 'programs')
-    buildSync({
-      entryPoints: readdirSync(sources).map((name) => join(sources, name)),
-      outdir: this.#folder,
-      bundle: true,
-      packages: 'external',
-      platform: 'node',
-      format: 'esm',
-      target: 'node20.19',
-      // Without the `paths` of tsconfig.json, `embedded-coord` is the installed package.
-      tsconfigRaw: {},
-      logLevel: 'error',
-    })
+    compilePrograms(this.#folder)
   }
 
   newDirectory(): string {

@@ -54,8 +54,18 @@ const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), '
 /** The path of the runtime's binary. Installs the runtime unless it is cached. */
 export function binaryOf({ name, kind, version }: Runtime): string {
   const [npmPackage, path] = distributions[kind]
-  const binary = join(cache, name, 'node_modules', npmPackage, path)
-  if (existsSync(binary)) return binary
+  return join(installCached(name, npmPackage, version), path)
+}
+
+/** Installs a package into the cache entry `name` unless it is there already, and returns the package's folder. */
+export function installCached(
+  name: string,
+  npmPackage: string,
+  version: string,
+  extraFlags: readonly string[] = [],
+): string {
+  const folder = join(cache, name, 'node_modules', npmPackage)
+  if (existsSync(folder)) return folder
   mkdirSync(cache, { recursive: true })
   // The rename keeps an interrupted download out of the cache.
   const staging = mkdtempSync(join(cache, 'staging-'))
@@ -68,15 +78,15 @@ export function binaryOf({ name, kind, version }: Runtime): string {
       '--prefer-offline',
       '--loglevel=error',
     ]
-    execFileSync('npm', ['install', '--prefix', staging, ...flags, `${npmPackage}@${version}`], {
+    execFileSync('npm', ['install', '--prefix', staging, ...flags, ...extraFlags, `${npmPackage}@${version}`], {
       stdio: ['ignore', 'ignore', 'inherit'],
     })
     // A concurrent run may have finished first.
-    if (!existsSync(binary)) renameSync(staging, join(cache, name))
+    if (!existsSync(folder)) renameSync(staging, join(cache, name))
   } finally {
     rmSync(staging, { recursive: true, force: true })
   }
-  return binary
+  return folder
 }
 
 /** The command that runs a script. */
