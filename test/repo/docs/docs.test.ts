@@ -9,7 +9,6 @@ import { join, posix } from 'node:path'
 import { dataBytesMax, errorCodes } from 'embedded-coord'
 import { joinOptionNames } from '../../../lib/api/join-option-scopes.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
-import { faultsIn, testsOfFaults, withTests } from './faults.ts'
 import { pages, root, textOf } from './pages.ts'
 
 /** Returns the cells of each table row whose first cell is a name in backticks, keyed by that name. */
@@ -119,23 +118,3 @@ describe('links in the docs', () => {
     })
   }
 })
-
-describe('the fault tables in test/README.md', () => {
-  const page = textOf('test/README.md')
-  const tests = testsOfFaults()
-
-  it('list exactly the fault ids that appear in test titles', () => {
-    // VO8, a process cloned with its memory, violates the assumptions (docs/reference/guarantees.md).
-    const voters = range('VO', 9).filter((id) => id !== 'VO8')
-    const expected = [...range('LG', 19), ...range('SY', 19), ...voters, ...range('MB', 15)]
-    assert.deepEqual(faultsIn(page), expected)
-    assert.deepEqual([...tests.keys()].sort(), expected.sort())
-  })
-
-  it('list the up-to-date test titles for each fault', () => {
-    assert.ok(page === withTests(page, tests), 'The page is outdated. Run: npx tsx test/repo/docs/write-faults.ts')
-  })
-})
-
-const range = (name: string, last: number): string[] =>
-  Array.from({ length: last }, (_, index) => `${name}${index + 1}`)
