@@ -34,6 +34,8 @@ export function checkJoinOptions(options: JoinOptions): void {
   for (const name of ['name', 'advertise', 'namespace', 'superDigest', 'restoreFrom', 'share'] as const)
     requireText(name, options[name])
   checkSecret(options.secret)
+  requireText('formerSecret', options.formerSecret)
+  if ('archive' in options) checkArchive(options.archive)
   if (options.name !== undefined && Buffer.byteLength(options.name) > nameBytesMax)
     throw new TypeError(`name must be at most ${nameBytesMax} bytes`)
   if (options.advertise !== undefined) requireShortAddress('advertise', options.advertise)
@@ -172,7 +174,10 @@ export const replaceAfterMsDefault = 30_000
 /** Throws a TypeError or RangeError if `bootstrap` or `replaceAfterMs` is invalid or conflicts with another option. */
 export function checkBootstrap(options: JoinOptions): void {
   const { replaceAfterMs = replaceAfterMsDefault, sessionTimeoutMs = 0 } = options
+  if (options.formerSecret !== undefined && !('archive' in options))
+    throw new TypeError('formerSecret needs the archive option')
   if (!('bootstrap' in options)) {
+    if ('archive' in options) throw new TypeError('archive needs the bootstrap option')
     if (options.replaceAfterMs !== undefined) throw new TypeError('replaceAfterMs needs the bootstrap option')
     return
   }
@@ -190,6 +195,15 @@ export function checkBootstrap(options: JoinOptions): void {
   if (sessionTimeoutMs > replaceAfterMs / 2)
     throw new RangeError(
       `sessionTimeoutMs (${sessionTimeoutMs}) must be at most half of replaceAfterMs (${replaceAfterMs}), so that all locks expire before an ensemble is replaced`,
+    )
+}
+
+function checkArchive(archive: unknown): void {
+  const hasMethods =
+    isObject(archive) && ['put', 'get', 'list', 'delete'].every((name) => typeof archive[name] === 'function')
+  if (!hasMethods || typeof archive['description'] !== 'string')
+    throw new TypeError(
+      `archive must be an Archive, such as postgresArchive(pool, 'orders') or s3Archive(s3, { bucket, prefix }), not ${kindOf(archive)}`,
     )
 }
 

@@ -17,6 +17,8 @@ export interface JoiningLimits {
    * now.
    */
   readonly extensionMs?: (() => number) | undefined
+  /** The timeout is postponed for as long as this returns true. */
+  readonly isProgressing?: (() => boolean) | undefined
   /** Creates the timeout error. */
   readonly late: () => Error
 }
@@ -28,6 +30,8 @@ export interface JoiningLimits {
 export function defaultJoinTimeoutMs(replaceAfterMs: number | undefined): number {
   return replaceAfterMs === undefined ? 60_000 : replaceAfterMs + 30_000
 }
+
+const progressCheckMs = 1000
 
 export class Joining {
   readonly #cut = new AbortController()
@@ -45,15 +49,19 @@ export class Joining {
    */
   async wait(
     coord: { close(options: CloseOptions): Promise<void> },
-    { clock, signal, timeoutMs, extensionMs, late }: JoiningLimits,
+    { clock, signal, timeoutMs, extensionMs, isProgressing, late }: JoiningLimits,
     joined: (cut: AbortSignal) => Promise<void>,
   ): Promise<void> {
     const cut = this.#cut.signal
     const release = whenAborted(signal, () => this.fail(abortError(signal as AbortSignal)))
+    const expire = (): void => {
+      if (isProgressing?.() === true) timer = clock.setTimer(progressCheckMs, expire)
+      else this.fail(late())
+    }
     let timer = clock.setTimer(timeoutMs, () => {
       const ms = extensionMs?.() ?? 0
-      if (ms > 0) timer = clock.setTimer(ms, () => this.fail(late()))
-      else this.fail(late())
+      if (ms > 0) timer = clock.setTimer(ms, expire)
+      else expire()
     })
     try {
       if (cut.aborted) throw this.#failure

@@ -156,10 +156,16 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   const initialMs = joinTimeoutMs()
   const extensionMs = (): number => joinTimeoutMs() - initialMs
   const late = (): Error => new CoordError('COORD_TIMEOUT', `did not join an ensemble within ${joinTimeoutMs()} ms`)
-  await joining.wait(coord, { clock, signal, timeoutMs: initialMs + lateMs, extensionMs, late }, async (cut) => {
-    await member.settled
-    if (waitFor === 'quorum') await coord.ready({ signal: cut })
-  })
+  const isProgressing = (): boolean =>
+    options.joinTimeoutMs === undefined && member.bootstrapLease?.archive?.isRestoring === true
+  await joining.wait(
+    coord,
+    { clock, signal, timeoutMs: initialMs + lateMs, extensionMs, isProgressing, late },
+    async (cut) => {
+      await member.settled
+      if (waitFor === 'quorum') await coord.ready({ signal: cut })
+    },
+  )
   isJoined = true
   view.onJoined()
   return coord

@@ -1,0 +1,103 @@
+/** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials and retries are the client's job. */
+import { messageOf } from '../../lib/base/errors.ts'
+import { unlessAborted } from '../../lib/base/sleep.ts'
+import type { Archive } from '../../lib/ports/index.ts'
+
+/** The part of the class `S3` from `@aws-sdk/client-s3` that {@link s3Archive} uses. */
+export interface S3Api {
+  /** Writes an object. */
+  putObject(
+    input: { Bucket: string; Key: string; Body: Uint8Array },
+    options: { abortSignal: AbortSignal },
+  ): Promise<unknown>
+  /** Reads an object. */
+  getObject(
+    input: { Bucket: string; Key: string },
+    options: { abortSignal: AbortSignal },
+  ): Promise<{ Body?: { transformToByteArray(): Promise<Uint8Array> } | undefined }>
+  /** Deletes an object. */
+  deleteObject(input: { Bucket: string; Key: string }, options: { abortSignal: AbortSignal }): Promise<unknown>
+  /** Lists a page of objects. */
+  listObjectsV2(
+    input: { Bucket: string; Prefix: string; ContinuationToken?: string },
+    options: { abortSignal: AbortSignal },
+  ): Promise<{
+    Contents?: { Key?: string | undefined }[] | undefined
+    IsTruncated?: boolean | undefined
+    NextContinuationToken?: string | undefined
+  }>
+}
+
+/** Where a service keeps its archive. */
+export interface S3Location {
+  /** The name of the bucket. */
+  readonly bucket: string
+  /** The start of all keys, such as `coord/orders`. Every service and environment needs its own. */
+  readonly prefix: string
+}
+
+/**
+ * Creates an `Archive` that is stored below `<prefix>/`. No lifecycle rule may expire or move these objects.
+ * @throws `TypeError` if an argument is invalid.
+ * @example
+ * const archive = s3Archive(new S3({ region }), { bucket: 'shop', prefix: 'coord/orders' })
+ * const coord = await joinEnsemble({ listen, secret, bootstrap: kubernetesLease('orders'), archive })
+ */
+export function s3Archive(s3: S3Api, location: S3Location): Archive {
+  if (typeof (s3 as Partial<S3Api> | undefined)?.putObject !== 'function')
+    throw new TypeError('s3Archive needs an instance of S3, not S3Client, from @aws-sdk/client-s3: new S3({ region })')
+  const { bucket: Bucket, prefix } = (location ?? {}) as Partial<S3Location>
+  const segments = typeof prefix === 'string' ? prefix.split('/').filter((segment) => segment !== '') : []
+  if (typeof Bucket !== 'string' || Bucket === '' || segments.length === 0)
+    throw new TypeError("s3Archive needs a bucket and a prefix, such as { bucket: 'shop', prefix: 'coord/orders' }")
+  const Prefix = `${segments.join('/')}/`
+  const locate = (name: string): { Bucket: string; Key: string } => ({ Bucket, Key: Prefix + name })
+  return {
+    description: `s3://${Bucket}/${Prefix}`,
+    async put(name, Body, abortSignal) {
+      await request(abortSignal, () => s3.putObject({ ...locate(name), Body }, { abortSignal }))
+    },
+    get: (name, abortSignal) =>
+      request(abortSignal, async () => {
+        const object = await s3.getObject(locate(name), { abortSignal }).catch(ignoreMissingKey)
+        return object && ((await object.Body?.transformToByteArray()) ?? new Uint8Array())
+      }),
+    async list(abortSignal) {
+      const names: string[] = []
+      for (let token: string | undefined; ; ) {
+        const input = { Bucket, Prefix, ...(token && { ContinuationToken: token }) }
+        const page = await request(abortSignal, () => s3.listObjectsV2(input, { abortSignal }))
+        for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(Prefix.length))
+        token = page.NextContinuationToken
+        if (token) continue
+        // An incomplete listing would look like lost data.
+        if (page.IsTruncated === true) throw new Error('the S3 listing is truncated, but has no continuation token')
+        return names
+      }
+    },
+    async delete(name, abortSignal) {
+      await request(abortSignal, () => s3.deleteObject(locate(name), { abortSignal }).catch(ignoreMissingKey))
+    },
+  }
+}
+
+/** A missing bucket has the same HTTP status as a missing key, but is a failure. */
+function ignoreMissingKey(error: unknown): undefined {
+  if ((error as Partial<Error> | undefined)?.name !== 'NoSuchKey') throw error
+  return undefined
+}
+
+async function request<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+  signal.throwIfAborted()
+  try {
+    return await unlessAborted(call(), signal)
+  } catch (cause) {
+    signal.throwIfAborted()
+    const { name, $metadata } = cause as { name?: string; $metadata?: { httpStatusCode?: number } }
+    const isDenied = $metadata?.httpStatusCode === 403
+    const hint = isDenied
+      ? '. Check the credentials, and grant s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket'
+      : ''
+    throw new Error(`the S3 request failed: ${(messageOf(cause) || `${name}`).replace(/\.$/, '')}${hint}`, { cause })
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Runs the statements of the PostgreSQL adapters. Every call is a single request that commits by itself and keeps no
+ * session state, so a connection pooler in transaction mode can sit in between.
+ */
+import { messageOf } from '../../lib/base/errors.ts'
+import { shown } from '../../lib/base/foreign-text.ts'
+import { unlessAborted } from '../../lib/base/sleep.ts'
+import { codeOf } from '../../lib/base/system-errors.ts'
+import { type PostgresPool, queryWithTimeout } from './pool.ts'
+
+export interface Table {
+  readonly name: string
+  readonly columns: string
+  /** The privileges that the application's role needs. */
+  readonly privileges: string
+  /** The privileges that other roles must not inherit. */
+  readonly revoked: string
+}
+
+/**
+ * Creates the table, and revokes the access that other roles inherit from the schema's default privileges. Some
+ * providers grant those to a role that anonymous HTTP clients use.
+ */
+const createTable = ({ name, columns, revoked }: Table): string => `do $$ declare other text; begin
+  create table ${name} ${columns};
+  for other in
+    select distinct case grantee when 0 then 'public' else grantee::regrole::text end
+    from pg_class, aclexplode(relacl) where pg_class.oid = '${name}'::regclass and grantee <> relowner
+  loop
+    execute 'revoke ${revoked} on ${name} from ' || other;
+  end loop;
+end $$`
+
+/**
+ * A `RETURNING` clause for writes. It yields one row if the write succeeds, and turns on `synchronous_commit` for
+ * that transaction. With an asynchronous commit, a database crash could lose a write that the ensemble already relies
+ * on.
+ */
+export const returningDurably = `returning case when current_setting('synchronous_commit') in ('off', 'local')
+  then set_config('synchronous_commit', 'on', true) end`
+
+/** The SQLSTATE codes that the adapter handles. */
+const undefinedTable = '42P01'
+const serializationFailure = '40001'
+const insufficientPrivilege = '42501'
+const readOnlyTransaction = '25006'
+const queryCanceled = '57014'
+/** The codes with which `create table` fails if another session has created the table first. */
+const createdConcurrently: ReadonlySet<string | undefined> = new Set(['23505', '42P07', '42710'])
+
+const attemptsMax = 4
+const nameLengthMax = 253
+
+/** Validates an adapter's arguments. `kind` is `a lease` or `an archive`. */
+export function checkArguments(adapter: string, kind: string, pool: PostgresPool, name: string): void {
+  // The message omits the value, which could be a connection string with a password.
+  if (typeof (pool as Partial<PostgresPool> | undefined)?.query !== 'function')
+    throw new TypeError(`${adapter} needs a Pool from the pg package: ${adapter}(new pg.Pool(…), 'orders')`)
+  if (typeof name !== 'string' || name === '' || name.length > nameLengthMax || name.includes('\0'))
+    throw new TypeError(
+      `${adapter} needs ${kind} name of 1 to ${nameLengthMax} characters, such as 'orders', not ${shown(name)}`,
+    )
+}
+
+/** Calls `query`, and creates the table if it is missing. */
+export async function runOnTable(
+  pool: PostgresPool,
+  table: Table,
+  query: () => Promise<readonly unknown[]>,
+  signal: AbortSignal,
+): Promise<readonly unknown[]> {
+  try {
+    return await unlessAborted(retry(pool, table, query, signal), signal)
+  } catch (cause) {
+    signal.throwIfAborted()
+    throw new Error(explain(cause, table), { cause })
+  }
+}
+
+/** A serialization failure is how a concurrent write surfaces if the default isolation level is above read committed. */
+async function retry(
+  pool: PostgresPool,
+  table: Table,
+  query: () => Promise<readonly unknown[]>,
+  signal: AbortSignal,
+): Promise<readonly unknown[]> {
+  for (let attempt = 1; ; attempt += 1) {
+    signal.throwIfAborted()
+    try {
+      return await query()
+    } catch (error) {
+      const code = codeOf(error)
+      if (attempt === attemptsMax || (code !== undefinedTable && code !== serializationFailure)) throw error
+      if (code === undefinedTable) await ensureTable(pool, table)
+    }
+  }
+}
+
+async function ensureTable(pool: PostgresPool, table: Table): Promise<void> {
+  try {
+    await queryWithTimeout(pool, createTable(table))
+  } catch (error) {
+    if (!createdConcurrently.has(codeOf(error))) throw error
+  }
+}
+
+function explain(error: unknown, { name: table, columns, privileges }: Table): string {
+  // A failed connection to a host with several addresses is an AggregateError with an empty message.
+  const failure = `the PostgreSQL query failed: ${messageOf(error) || codeOf(error)}`
+  if (codeOf(error) === insufficientPrivilege)
+    return `${failure}. As an administrator, run: create table if not exists ${table} ${columns}; grant ${privileges} on ${table} to <the application's role>`
+  if (codeOf(error) === readOnlyTransaction) return `${failure}. Connect the pool to the primary, with write access`
+  if (codeOf(error) === queryCanceled) return `${failure}. Look in pg_stat_activity for a session that locks ${table}`
+  return failure
+}

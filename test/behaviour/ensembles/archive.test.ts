@@ -1,0 +1,432 @@
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { joinEnsemble } from 'embedded-coord'
+import { ArchivedReplicas } from '../../support/archived-replicas.ts'
+import type { Replica } from '../../support/replicas.ts'
+
+const ignore = (): void => {}
+const forever = (): Promise<never> => new Promise(ignore)
+const confirm = (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<unknown> =>
+  replicas.until(coord.durably(() => coord.create(path, 1)))
+const has = async (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<boolean> =>
+  Boolean(await replicas.until(coord.exists(path)))
+const failPuts = (replicas: ArchivedReplicas, failure: 'rejected' | 'dropped' = 'rejected'): void => {
+  replicas.faultOf = (_, call) => (call === 'put' ? { failure } : undefined)
+}
+const heal = (replicas: ArchivedReplicas): void => {
+  replicas.faultOf = () => undefined
+}
+
+/** Runs one replica that confirms a write and closes. Returns the lease record that it leaves. */
+async function writeAndClose(replicas: ArchivedReplicas, path: string): Promise<string | undefined> {
+  const replica = await replicas.join()
+  await confirm(replicas, replica, path)
+  await replicas.close(replica)
+  return replicas.lease.text
+}
+
+async function expectRefusal(replicas: ArchivedReplicas, reason: RegExp, options = {}): Promise<Replica> {
+  const replica = await replicas.start(options)
+  await replicas.advance(20_000)
+  assert.equal(replica.coord.member.role, 'looking')
+  assert.match(replica.coord.explain().reason, reason)
+  return replica
+}
+
+describe('the archive', () => {
+  it('keeps every acknowledged write through a clean stop, but no session', async () => {
+    await using replicas = new ArchivedReplicas()
+    const all = await replicas.three()
+    await replicas.until(all[1].coord.create('/plain', 1))
+    await replicas.close(...all)
+    const next = await replicas.join()
+    assert.ok(await has(replicas, next, '/plain'))
+    assert.equal(next.coord.member.predecessor?.ending, 'closed')
+    assert.deepEqual(next.warnings, [])
+  })
+
+  it('keeps confirmed writes through a crash, drops ephemeral nodes and counts the downtime', async () => {
+    await using replicas = new ArchivedReplicas()
+    const all = await replicas.three()
+    const { coord } = all[2]
+    await replicas.until(coord.create('/ephemeral', 1, { mode: 'ephemeral' }))
+    await replicas.until(coord.create('/short', 1, { mode: 'persistent-ttl', ttlMs: 60_000 }))
+    await replicas.until(coord.create('/long', 1, { mode: 'persistent-ttl', ttlMs: 600_000 }))
+    await confirm(replicas, all[2], '/confirmed')
+    replicas.crash(...all)
+    await replicas.advance(100_000)
+    const next = await replicas.join()
+    const { children: names } = await replicas.until(next.coord.getChildren('/'))
+    assert.deepEqual([...names].sort(), ['confirmed', 'long', 'zookeeper'])
+    assert.match(next.warnings.join(), /from the archive.*Later writes are lost/)
+  })
+
+  it('deletes earlier ensembles and old snapshots', async () => {
+    await using replicas = new ArchivedReplicas()
+    await writeAndClose(replicas, '/a')
+    const next = await replicas.join()
+    for (let round = 0; round < 70; round += 1)
+      await replicas.until(next.coord.durably(() => next.coord.setData('/a', 'x'.repeat(1_000_000))))
+    await replicas.advance(61_000)
+    assert.ok(replicas.names.every((name) => name.includes(`/${next.coord.member.clusterId}/`)))
+    assert.equal(replicas.names.filter((name) => name.includes('.head.')).length, 2)
+  }).timeout(60_000)
+
+  it('restores the objects and the lease record of format 1', async () => {
+    const file = new URL('archive-format-1.json', import.meta.url)
+    await using replicas = new ArchivedReplicas()
+    // The fixture must never change. A new format gets a new fixture.
+    if (process.env['GOLDEN'] === 'write-archive') {
+      await writeAndClose(replicas, '/adopted')
+      replicas.lease.set(undefined)
+      const writer = await replicas.join()
+      await confirm(replicas, writer, '/logged')
+      await replicas.until(writer.coord.durably(() => writer.coord.jobs('orders').submit(7)))
+      replicas.crash(writer)
+      const objects = [...(replicas.objects ?? [])].map(([name, bytes]) => [
+        name,
+        Buffer.from(bytes).toString('base64'),
+      ])
+      writeFileSync(
+        file,
+        `${JSON.stringify({ lease: replicas.lease.text, objects: Object.fromEntries(objects) }, undefined, 2)}\n`,
+      )
+      return
+    }
+    const { lease, objects } = JSON.parse(readFileSync(file, 'utf8')) as {
+      lease: string
+      objects: Record<string, string>
+    }
+    replicas.objects = new Map(Object.entries(objects).map(([name, text]) => [name, Buffer.from(text, 'base64')]))
+    // The first process of a simulation would have the id of the fixture's writer.
+    replicas.crash(await replicas.start(), await replicas.start())
+    await replicas.advance(100)
+    replicas.lease.set(lease)
+    const next = await replicas.join()
+    assert.ok((await has(replicas, next, '/adopted')) && (await has(replicas, next, '/logged')))
+    assert.equal(await replicas.until(new Promise((resolve) => void next.coord.jobs('orders').work(resolve))), 7)
+  })
+
+  describe('durably', () => {
+    it('waits through an outage without delaying other calls, and rejects later calls before they write', async () => {
+      await using replicas = new ArchivedReplicas()
+      const [, follower] = await replicas.three()
+      const { coord } = follower
+      await confirm(replicas, follower, '/first')
+      failPuts(replicas)
+      let isConfirmed = false
+      const waiting = coord.durably(() => coord.create('/a', 1)).then(() => (isConfirmed = true))
+      const repeated = assert.rejects(
+        coord.durably(() => coord.create('/a', 1)).finally(() => assert.ok(isConfirmed)),
+        { code: 'COORD_NODE_EXISTS' },
+      )
+      await replicas.advance(35_000)
+      await replicas.until(coord.create('/b', 1))
+      const refusal = { code: 'COORD_ARCHIVE_UNAVAILABLE', notApplied: true, message: /access denied/ }
+      await assert.rejects(replicas.until(coord.durably(() => assert.fail('write was called'))), refusal)
+      assert.equal(isConfirmed, false)
+      assert.ok((coord.measurements.read().archiveLagSeconds ?? 0) > 30)
+      heal(replicas)
+      await replicas.until(Promise.all([waiting, repeated]))
+    })
+
+    it('rejects if the ensemble is replaced first', async () => {
+      await using replicas = new ArchivedReplicas()
+      const [leader, follower, third] = await replicas.three()
+      await confirm(replicas, follower, '/first')
+      failPuts(replicas, 'dropped')
+      const rejected = assert.rejects(
+        follower.coord.durably(() => follower.coord.create('/a', 1)),
+        { code: 'COORD_NOT_ARCHIVED' },
+      )
+      await replicas.advance(500)
+      replicas.crash(leader, third)
+      heal(replicas)
+      await replicas.until(rejected)
+    })
+
+    it('confirms nothing before the lease has a mark', async () => {
+      await using replicas = new ArchivedReplicas()
+      const objects = replicas.objects
+      replicas.objects = undefined
+      const old = await replicas.join()
+      replicas.objects = objects
+      const added = await replicas.join()
+      await replicas.advance(1500)
+      await assert.rejects(confirm(replicas, added, '/a'), { message: /leader was started without the archive/ })
+      replicas.faultOf = (_, __, name) => {
+        if (name.includes('.head.')) replicas.cutFromLease(added)
+        return undefined
+      }
+      await replicas.close(old)
+      await assert.rejects(confirm(replicas, added, '/a'), { code: 'COORD_NOT_ARCHIVED' })
+      assert.ok(replicas.names.some((name) => name.includes('.head.')))
+    })
+
+    it('only calls the function on a standalone member, and rejects without an archive', async () => {
+      await using coord = await joinEnsemble()
+      assert.equal(await coord.durably(() => 7), 7)
+      await assert.rejects(coord.durably(Promise.resolve() as never), TypeError)
+      await assert.rejects(joinEnsemble({ archive: undefined }), /archive must be an Archive/)
+      await using replicas = new ArchivedReplicas()
+      replicas.objects = undefined
+      await assert.rejects(confirm(replicas, await replicas.join(), '/a'), { code: 'COORD_UNIMPLEMENTED' })
+    })
+
+    it('never confirms an id twice', async () => {
+      await using replicas = new ArchivedReplicas()
+      const [leader, second, cutOff] = await replicas.three()
+      await confirm(replicas, leader, '/first')
+      failPuts(replicas, 'dropped')
+      const ids = cutOff.coord.names('/names').ids()
+      await replicas.until(ids.next())
+      const reconnect = replicas.isolate(cutOff)
+      replicas.cutFromLease(cutOff)
+      replicas.crash(leader, second)
+      heal(replicas)
+      const next = await replicas.join()
+      reconnect()
+      replicas.cutFromLease()
+      await replicas.waitFor(
+        () => cutOff.coord.member.clusterId === next.coord.member.clusterId && cutOff.coord.state === 'connected',
+      )
+      const others = next.coord.names('/names').ids()
+      const taken = [await replicas.until(others.next()), await replicas.until(others.next())]
+      assert.ok(!taken.includes(await replicas.until(cutOff.coord.durably(() => ids.next()))))
+    })
+  })
+
+  describe('jobs', () => {
+    for (const effect of ['a step', 'a child', 'a last attempt'])
+      it(`start ${effect} only after its causes are archived`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.join()
+        const { coord } = replica
+        let runs = 0
+        const act = (): void => {
+          runs += 1
+        }
+        const children = coord.jobs('children')
+        await replicas.until(children.work(act))
+        const jobs = coord.jobs('orders')
+        const attempts = effect === 'a last attempt' ? 1 : 3
+        await replicas.until(
+          jobs.work(
+            (_, run) =>
+              effect === 'a step' ? run.step('act', act) : effect === 'a child' ? run.child('act', children, 1) : act(),
+            { attempts },
+          ),
+        )
+        await confirm(replicas, replica, '/first')
+        failPuts(replicas)
+        const job = await replicas.until(jobs.submit(1))
+        await replicas.advance(20_000)
+        assert.equal(runs, 0)
+        heal(replicas)
+        await replicas.until(job.result())
+        assert.equal(runs, 1)
+      })
+
+    it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots', async () => {
+      await using replicas = new ArchivedReplicas()
+      const first = await replicas.join()
+      const submit = (value: number): Promise<unknown> => first.coord.jobs('orders').submit(value)
+      await replicas.until(
+        first.coord.durably(() => Promise.all(Array.from({ length: 102 }, (_, value) => submit(value)))),
+      )
+      await replicas.close(first)
+      replicas.faultOf = (_, call, name) =>
+        call === 'put' && name.includes('.part.') ? { requestMs: 2500 } : undefined
+      let [crashes, isDone] = [0, false]
+      while (!isDone) {
+        assert.ok(crashes <= 4, 'the job keeps crashing the replicas')
+        const replica = await replicas.join()
+        const handle = (value: unknown): unknown => {
+          isDone ||= value === 101
+          if (value !== 100) return undefined
+          crashes += 1
+          replicas.crash(replica)
+          return forever()
+        }
+        void replica.coord
+          .jobs('orders')
+          .work(handle, { attempts: 3, capacity: 1 })
+          .then((worker) => worker.on('failed', ignore), ignore)
+        await replicas.waitFor(() => isDone || !replica.machine.isUp)
+        isDone &&= replica.machine.isUp
+      }
+      assert.ok(replicas.names.filter((name) => name.includes('.part.')).length <= 2)
+    }).timeout(60_000)
+
+    it('keep running steps under a leader without the option', async () => {
+      await using replicas = new ArchivedReplicas()
+      replicas.objects = undefined
+      await replicas.join()
+      replicas.objects = new Map()
+      const jobs = (await replicas.join()).coord.jobs('orders')
+      await replicas.until(jobs.work((_, run) => run.step('act', () => 7)))
+      assert.equal(await replicas.until((await replicas.until(jobs.submit(1))).result()), 7)
+    })
+  })
+
+  describe('a restart', () => {
+    it('waits if the archive is behind the mark, until the operator deletes the lease record', async () => {
+      await using replicas = new ArchivedReplicas()
+      const first = await replicas.join()
+      await confirm(replicas, first, '/kept')
+      const kept = new Set(replicas.names)
+      await confirm(replicas, first, '/lost')
+      await replicas.close(first)
+      replicas.deleteObjects((name) => !kept.has(name))
+      const next = await expectRefusal(replicas, /ends at zxid.*delete the lease record/)
+      replicas.lease.set(undefined)
+      await replicas.until(next.coord.ready())
+      assert.deepEqual([await has(replicas, next, '/kept'), await has(replicas, next, '/lost')], [true, false])
+      // The procedure works again, although the archive now has two series.
+      await confirm(replicas, next, '/later')
+      await replicas.close(next)
+      replicas.lease.set(undefined)
+      assert.ok(await has(replicas, await replicas.join(), '/later'))
+    })
+
+    it('names a damaged object, and starts empty once the objects and the record are deleted', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      const name = replicas.names.find((object) => object.includes('.log.')) as string
+      replicas.objects?.get(name)?.fill(0, 8, 12)
+      const next = await expectRefusal(replicas, new RegExp(`${name} is damaged`))
+      replicas.deleteObjects(() => true)
+      replicas.lease.set(undefined)
+      await replicas.until(next.coord.ready())
+      assert.equal(await has(replicas, next, '/a'), false)
+    })
+
+    it('never prefers a rehearsal to later production writes, with or without its lease record', async () => {
+      await using replicas = new ArchivedReplicas()
+      const production = await replicas.join()
+      await confirm(replicas, production, '/early')
+      const early = new Map(replicas.objects)
+      await confirm(replicas, production, '/late')
+      await replicas.close(production)
+      const all = replicas.objects as Map<string, Uint8Array>
+      replicas.objects = early
+      replicas.lease.set(undefined)
+      await writeAndClose(replicas, '/rehearsal')
+      const { series } = replicas.record.archive as { series: string }
+      replicas.objects = new Map([...all, ...early])
+      const next = await expectRefusal(replicas, /was continued elsewhere/)
+      replicas.lease.set(undefined)
+      await replicas.advance(20_000)
+      assert.match(next.coord.explain().reason, /several series/)
+      replicas.deleteObjects((name) => name.startsWith(`v1/${series}/`))
+      await replicas.until(next.coord.ready())
+      assert.deepEqual([await has(replicas, next, '/late'), await has(replicas, next, '/rehearsal')], [true, false])
+    })
+
+    it('moves to another cluster, and does not revive the old cluster', async () => {
+      await using replicas = new ArchivedReplicas()
+      const oldRecord = await writeAndClose(replicas, '/old')
+      replicas.lease.set(undefined)
+      await writeAndClose(replicas, '/new')
+      await writeAndClose(replicas, '/newer')
+      replicas.lease.set(oldRecord)
+      const back = await expectRefusal(replicas, /was continued elsewhere/)
+      replicas.lease.set(undefined)
+      await replicas.until(back.coord.ready())
+      assert.ok((await has(replicas, back, '/old')) && (await has(replicas, back, '/newer')))
+    })
+
+    it('survives a crash between adopting a series and the first snapshot', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      replicas.lease.set(undefined)
+      failPuts(replicas, 'dropped')
+      replicas.crash(await replicas.join())
+      heal(replicas)
+      assert.ok(await has(replicas, await replicas.join(), '/a'))
+    })
+
+    it('needs a secret of the archive, which may be a former one', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      const names = replicas.names
+      replicas.crash(await expectRefusal(replicas, /written with another secret/, { secret: 'new' }))
+      assert.deepEqual(replicas.names, names)
+      await replicas.close(await replicas.join({ secret: 'new', formerSecret: 'right' }))
+      assert.ok(await has(replicas, await replicas.join({ secret: 'new' }), '/a'))
+    })
+
+    it('follows a rotation of the secret by rolling deploys', async () => {
+      await using replicas = new ArchivedReplicas()
+      const old = await replicas.join()
+      await confirm(replicas, old, '/a')
+      const both = await replicas.join({ secret: ['new', 'right'] })
+      await replicas.close(old)
+      await confirm(replicas, both, '/b')
+      replicas.crash(both)
+      assert.ok(await has(replicas, await replicas.join({ secret: 'new' }), '/b'))
+    })
+
+    it('stops at a newer format only in its own series', async () => {
+      await using replicas = new ArchivedReplicas()
+      replicas.objects?.set('unrelated', new Uint8Array(1))
+      await writeAndClose(replicas, '/a')
+      replicas.objects?.set('v2/staging/x', new Uint8Array(1))
+      await writeAndClose(replicas, '/b')
+      replicas.objects?.set(`v2/${replicas.record.archive?.series}/x`, new Uint8Array(1))
+      await expectRefusal(replicas, /a newer release wrote/)
+    })
+
+    it('does not revive data from before the option was removed', async () => {
+      await using replicas = new ArchivedReplicas()
+      const { objects } = replicas
+      const archived = await replicas.join()
+      await confirm(replicas, archived, '/stale')
+      replicas.objects = undefined
+      const plain = await replicas.join()
+      await replicas.close(archived)
+      await replicas.advance(10_000)
+      await replicas.close(plain)
+      replicas.objects = objects
+      assert.equal(await has(replicas, await replicas.join(), '/stale'), false)
+    })
+
+    it('keeps the mark under a leader without the option, which never replaces the ensemble', async () => {
+      await using replicas = new ArchivedReplicas()
+      const { objects } = replicas
+      const archived = [await replicas.join(), await replicas.join()] as const
+      await confirm(replicas, archived[0], '/a')
+      replicas.objects = undefined
+      const plain = await replicas.join()
+      await replicas.waitFor(() => plain.coord.member.role === 'follower')
+      await replicas.until(plain.coord.transferLeadership(plain.name))
+      await replicas.advance(20_000)
+      replicas.crash(plain, ...archived)
+      await expectRefusal(replicas, /this replica has no archive option/)
+      replicas.objects = objects
+      assert.ok(await has(replicas, await replicas.join(), '/a'))
+    })
+
+    it('succeeds although the listing and the download outlast replaceAfterMs and the join timeout', async () => {
+      await using replicas = new ArchivedReplicas()
+      const first = await replicas.join()
+      await confirm(replicas, first, '/first')
+      await confirm(replicas, first, '/a')
+      replicas.crash(first)
+      replicas.faultOf = (_, call) =>
+        call === 'list' ? { replyMs: 5000 } : call === 'get' ? { replyMs: 20_000 } : undefined
+      await replicas.start()
+      assert.ok(await has(replicas, await replicas.start({ waitFor: 'quorum' }), '/a'))
+    })
+  })
+
+  it('warns at startup on a follower that cannot read it', async () => {
+    await using replicas = new ArchivedReplicas()
+    await replicas.join()
+    replicas.faultOf = (process, call) => (process === 'r2' && call === 'get' ? { failure: 'rejected' } : undefined)
+    const follower = await replicas.join()
+    await replicas.advance(500)
+    assert.match(follower.warnings.join(), /this replica cannot use the archive.*access denied/)
+    assert.equal(follower.coord.explain().bootstrapLease?.archive?.failure, 'access denied')
+  })
+})
