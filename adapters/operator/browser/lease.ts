@@ -22,7 +22,10 @@ export function leaseWarnings({ bootstrapLease, serving, at }: LeaseOverview): r
   const warnings: string[] = []
   // Warn only if there is a quorum. Without a quorum, the page's headline already reports this failure.
   if (serving && failure !== undefined) warnings.push(`This member cannot access the bootstrap lease: ${failure}`)
-  if (predecessor !== undefined && at - replacedAt < replacedMs) {
+  const archiveFailure = bootstrapLease?.archive?.failure
+  if (archiveFailure !== undefined) warnings.push(`The archive is not in use: ${archiveFailure}`)
+  const isComplete = predecessor?.ending === 'closed' && predecessor.keptZxid !== '0'
+  if (predecessor !== undefined && !isComplete && at - replacedAt < replacedMs) {
     const loss = predecessor.keptZxid === '0' ? 'All previous data was lost' : 'The last writes may be missing'
     const age = duration(Math.max(0, at - replacedAt))
     warnings.push(`This ensemble replaced a ${predecessor.ending} ensemble ${age} ago. ${loss}`)
