@@ -1,0 +1,171 @@
+/** Tests both archives against real servers on loopback: PostgreSQL, and SeaweedFS with the AWS SDK. */
+import assert from 'node:assert/strict'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { createRequire } from 'node:module'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { joinEnsemble } from 'embedded-coord'
+import { type S3Api, s3Archive } from 'embedded-coord/adapters/archive-s3'
+import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
+import { serveClients } from 'embedded-coord/adapters/clients'
+import { connect as connectClient } from 'embedded-coord/client'
+import type { Archive, BootstrapLease } from 'embedded-coord/ports'
+import { archiveSuite } from 'embedded-coord/suites'
+import pg from 'pg'
+import { stop } from '../../support/children.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { installAlone } from '../../support/install.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
+import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
+import { requireStore } from '../bootstrap-lease/programs.ts'
+
+const { signal } = new AbortController()
+
+/** Scales a service to zero and back, with a remote client that waits for the archive. */
+async function scaleToZero(archive: Archive): Promise<void> {
+  let text: string | undefined
+  const bootstrap: BootstrapLease = {
+    description: 'a variable',
+    read: async () => text,
+    async replace(expected, next) {
+      if (text !== expected) return false
+      text = next
+      return true
+    },
+  }
+  const listen = { port: 0, host: '127.0.0.1' }
+  const options = { listen, bootstrap, archive, replaceAfterMs: 6000, valueEncoding: 'json' } as const
+  {
+    await using coord = await joinEnsemble(options)
+    await using server = await serveClients(coord, listen)
+    await using client = await connectClient([server.address], { valueEncoding: 'json' })
+    await client.durably(() => client.jobs('orders').submit(7))
+    assert.ok((await archive.list(signal)).some((name) => name.includes('.head.')))
+    await coord.create('/plain', 'x'.repeat(500_000))
+  }
+  await using next = await joinEnsemble(options)
+  assert.equal(next.member.predecessor?.ending, 'closed')
+  assert.equal((await next.getData('/plain')).data, 'x'.repeat(500_000))
+  assert.equal(
+    await new Promise((resolve) => void next.jobs('orders').work((_, run) => run.step('a', () => resolve(_)))),
+    7,
+  )
+}
+
+describe('postgresArchive, with a real PostgreSQL server', function () {
+  this.timeout(180_000)
+  let server: PostgresServer
+  let pool: pg.Pool
+  let count = 0
+
+  before(async function () {
+    requireStore(this, 'postgres')
+    server = await PostgresServer.create()
+    pool = new pg.Pool({ connectionString: server.url(), max: 2 }).on('error', () => {})
+  })
+  after(async () => {
+    await pool?.end()
+    await server?.[Symbol.asyncDispose]()
+  })
+
+  archiveSuite({
+    test: it,
+    factory: () => {
+      count += 1
+      return {
+        archive: (name) => postgresArchive(pool, `${count}-${name}`),
+        fail: () => server.crash(),
+        recover: () => server.start(),
+      }
+    },
+  })
+
+  it('keeps the data of a service that scales to zero', () => scaleToZero(postgresArchive(pool, 'service')))
+})
+
+describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
+  this.timeout(180_000)
+  let folder: TempFolder | undefined
+  let weed: ChildProcess | undefined
+  let s3: S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void }
+  let [count, s3Port, isDown] = [0, 0, false]
+  const sockets = new Set<Socket>()
+  /** Stands between the client and the server, to simulate an outage. */
+  const proxy = createServer((socket) => {
+    if (isDown) return void socket.destroy()
+    const upstream = connect(s3Port, '127.0.0.1')
+    for (const end of [socket, upstream]) {
+      sockets.add(end)
+      end.on('error', () => {}).on('close', () => [socket, upstream].map((both) => sockets.delete(both.destroy())))
+    }
+    socket.setNoDelay().pipe(upstream.setNoDelay()).pipe(socket)
+  })
+
+  before(async function () {
+    if (spawnSync('weed', ['version']).error !== undefined) {
+      assert.equal(process.env['CI'], undefined, 'install seaweedfs from conda-forge')
+      this.skip()
+    }
+    folder = new TempFolder()
+    const ports = await freePorts(8)
+    s3Port = ports[6] as number
+    const flags = ['master', 'volume', 'filer', 's3'].flatMap((part, index) => [
+      `-${part}.port=${ports[2 * index]}`,
+      `-${part}.port.grpc=${ports[2 * index + 1]}`,
+    ])
+    const local = ['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-master.telemetry=false', '-s3.port.iceberg=0']
+    const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+    const env = { PATH: process.env['PATH'], AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }
+    const args = [
+      'server',
+      '-s3',
+      `-dir=${folder.path}`,
+      '-master.volumeSizeLimitMB=64',
+      '-volume.max=20',
+      ...local,
+      ...flags,
+    ]
+    weed = spawn('weed', args, { cwd: folder.path, env, stdio: 'ignore' })
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
+    const { S3 } = createRequire(`${installAlone('@aws-sdk/client-s3')}/`)('@aws-sdk/client-s3')
+    const endpoint = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+    s3 = new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true, defaultsMode: 'standard' })
+    while ((await s3.createBucket({ Bucket: 'shop' }).catch(() => undefined)) === undefined) {
+      assert.equal(weed.exitCode, null, 'SeaweedFS has exited')
+      await new Promise((resolve) => setTimeout(resolve, 300))
+    }
+  })
+  after(async () => {
+    s3?.destroy()
+    proxy.close()
+    await stop(weed, 'SIGKILL')
+    folder?.[Symbol.dispose]()
+  })
+
+  archiveSuite({
+    test: it,
+    factory: () => {
+      count += 1
+      return {
+        archive: (name) => s3Archive(s3, { bucket: 'shop', prefix: `${count}/${name}` }),
+        async fail() {
+          isDown = true
+          for (const socket of sockets) socket.destroy()
+        },
+        async recover() {
+          isDown = false
+        },
+      }
+    },
+  })
+
+  it('does not mistake a missing bucket for an empty archive', async () => {
+    const archive = s3Archive(s3, { bucket: 'missing', prefix: 'orders' })
+    await assert.rejects(archive.list(signal), /bucket does not exist/)
+    await assert.rejects(archive.get('a', signal), /bucket does not exist/)
+  })
+
+  it('keeps the data of a service that scales to zero', () =>
+    scaleToZero(s3Archive(s3, { bucket: 'shop', prefix: 'service' })))
+})
