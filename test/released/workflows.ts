@@ -93,8 +93,9 @@ export async function checkWorkflows(coord: Coord, moment: Moment): Promise<void
   const { value, leftMs = 0 } = await store.add('visits')
   assert.ok(value === 42 && leftMs > tenYearsMs / 2 && leftMs <= tenYearsMs, `${value}, ${leftMs} ms`)
 
-  // Release 0.3.0 started the second period with a copy of the first permit, so three of its four are taken.
+  // Each period has two permits taken.
   const [long, short] = periods.map((period) => coord.rateLimit(`periods-${moment}`, period))
-  const granted = [await long?.tryTake('ann'), await short?.tryTake('ann'), await short?.tryTake('ann')]
-  assert.deepEqual(granted, [false, true, false])
+  const granted = []
+  for (const limit of [long, short, short, short]) granted.push(await limit?.tryTake('ann'))
+  assert.deepEqual(granted, [false, true, true, false])
 }
