@@ -16,7 +16,7 @@ import { retryAfterStall } from '../../support/stalls.ts'
 type Untyped = any
 
 const packages = [
-  ...['keyv@5.6.0', '@keyv/test-suite@2.1.2', 'unstorage@1.17.6', 'better-auth@1.7.30'],
+  ...['keyv@5.6.0', 'keyv6@npm:keyv@6.2.0', '@keyv/test-suite@2.1.2', 'unstorage@1.17.6', 'better-auth@1.7.30'],
   ...['fastify@5.12.10', '@fastify/rate-limit@11.3.0', '@nestjs/throttler@6.8.0', 'reflect-metadata@0.2', 'rxjs@7'],
   ...['@nestjs/core@11', '@nestjs/common@11', '@nestjs/platform-fastify@11'],
 ]
@@ -25,6 +25,7 @@ const imports = `
   import 'reflect-metadata'
   export { default as keyvSuite } from '@keyv/test-suite'
   export { default as Keyv } from 'keyv'
+  export { default as Keyv6 } from 'keyv6'
   export { expect } from 'vitest'
   export { betterAuth } from 'better-auth'
   export { memoryAdapter } from 'better-auth/adapters/memory'
@@ -101,10 +102,26 @@ describe('the snippets of the key-value guide', function () {
             await assert.doesNotReject(async () => await step({ expect: lib.expect }), title)
         }
         // These cases read a key that Keyv expires by the real clock, after as little as 100 ms.
-        await (/ttl|expire/i.test(`${title} ${run}`) ? retryAfterStall(40, attempt) : attempt())
+        await (/ttl|expire/i.test(`${title} ${String(run)}`) ? retryAfterStall(40, attempt) : attempt())
       }
       await lib.createCache(a).set('shared', { n: 1 })
       assert.deepEqual(await lib.createCache(b).get('shared'), { n: 1 })
+    }))
+
+  it('separate namespaces and expire keys with Keyv 6', () =>
+    onStage(async ({ a, b, sleep }) => {
+      const open = (coord: Coord<unknown>, namespace: string) =>
+        new lib.Keyv6({ store: lib.keyvStore(coord), namespace })
+      const [users, orders] = [open(a, 'users'), open(b, 'orders')]
+      await users.setMany(['1', '2', '3'].map((key) => ({ key, value: key })))
+      await orders.set('1', 'order', 600_000)
+      assert.deepEqual(await open(b, 'users').getMany(['1', '4']), ['1', undefined])
+      await users.deleteMany(['2'])
+      assert.deepEqual(await users.hasMany(['1', '2']), [true, false])
+      await users.clear()
+      assert.deepEqual([await users.get('1'), await orders.get('1')], [undefined, 'order'])
+      await sleep(600_200)
+      assert.deepEqual(await a.keyValue('keyv-orders').keys(), [])
     }))
 
   it('share items and expire them with the unstorage driver', () =>
@@ -150,6 +167,7 @@ describe('the snippets of the key-value guide', function () {
       await two.api.signOut({ headers })
       assert.deepEqual([await one.api.getSession({ headers }), tables.session], [null, []])
 
+      const sessionKeys = (await a.keyValue('auth').keys()).sort()
       await one.api.requestPasswordReset({ body: { email: ann.email } })
       const body = { token, newPassword: 'battery staple' }
       const resets = await Promise.allSettled([one.api.resetPassword({ body }), two.api.resetPassword({ body })])
@@ -160,6 +178,7 @@ describe('the snippets of the key-value guide', function () {
         return (await auth.handler(request)).status
       }
       assert.deepEqual([await statusAt(one), await statusAt(two), await statusAt(one)], [200, 200, 429])
+      assert.deepEqual((await a.keyValue('auth').keys()).sort(), sessionKeys, 'anonymous requests use other stores')
       await sleep(10_200)
       assert.equal(await statusAt(two), 200)
     }))
