@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { lateFollower } from './late-follower.ts'
+
+describe('a double barrier on a lagging member', () => {
+  for (const hasSeenRound of [true, false])
+    it(`does not admit a newcomer to a round whose participants have expired (round seen: ${hasSeenRound})`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
+      const [late, other] = await lateFollower(ensemble)
+      await ensemble.until(Promise.all([1, 2].map(() => other.doubleBarrier('/start', 2).enter())))
+      if (hasSeenRound) await ensemble.advance(1000)
+      ensemble.expireSession(other)
+      await ensemble.advance(50)
+      assert.equal((await ensemble.until(late.exists('/start/round')))?.numChildren, hasSeenRound ? 2 : undefined)
+      let isInside = false
+      const entering = late
+        .doubleBarrier('/start', 2)
+        .enter()
+        .then(() => (isInside = true))
+      await ensemble.advance(8000)
+      assert.equal(isInside, false)
+      await ensemble.until(Promise.all([entering, late.doubleBarrier('/start', 2).enter()]))
+    })
+})
