@@ -11,6 +11,21 @@ import { rejectsWith, World } from '../../../integration/sockets/fixture.ts'
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 describe('authentication', () => {
+  it('gives a scheme its own buffer, even if the credentials are a view into a larger one', async () => {
+    const received: Uint8Array[] = []
+    const authenticate = (credentials: Uint8Array): string[] => {
+      received.push(credentials)
+      return ['ann']
+    }
+    const block = bytes('other token other')
+    await new Authentication([{ scheme: 'token', authenticate }]).authenticate('token', block.subarray(6, 11))
+    block.fill(0)
+    assert.deepEqual(
+      received.map(({ buffer }) => new Uint8Array(buffer)),
+      [bytes('token')],
+    )
+  })
+
   it('accepts digest credentials with or without a colon', async () => {
     const authentication = new Authentication()
     assert.deepEqual(await authentication.authenticate('digest', bytes('bob:pw')), [
