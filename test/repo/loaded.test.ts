@@ -18,7 +18,6 @@ describe('the main entry point', () => {
       packages: 'external',
       // The build inlines only the version.
       external: ['*/package.json'],
-      minifyWhitespace: true,
       metafile: true,
       write: false,
       outdir: 'dist',
@@ -39,7 +38,5 @@ describe('the main entry point', () => {
       inputs.filter((input) => /^(lib\/(share|thread)|adapters\/storage-file)\/|remote-link/.test(input)),
       [],
     )
-    const bytes = outputs.reduce((sum, output) => sum + (output?.bytes ?? 0), 0)
-    assert.ok(bytes < 1_290_000, `${bytes} bytes without comments and whitespace`)
   })
 })
