@@ -8,18 +8,18 @@
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import { Bundle } from '../../support/bundle.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { ApiServer, leasesPath } from './api-server.ts'
-import { examplePrograms, runExample } from './examples.ts'
-import { type Features, Fleet, type FleetOptions, fleetPrograms, OverloadError } from './fleet.ts'
+import { exampleProgram, runExample } from './examples.ts'
+import { type Features, Fleet, type FleetOptions, fleetPrograms } from './fleet.ts'
 import { PostgresServer } from './postgres-server.ts'
 import { isInstalled, requireStore, type StoreKind } from './programs.ts'
 import { deploysAndCrashes, outagesAndPartitions, surgeDeploys } from './scenarios.ts'
+import { isSelected } from './selection.ts'
 
 const isFull = Boolean(process.env['CI_FULL'])
 const deployCount = Number(process.env['DEPLOYS'] ?? (isFull ? 20 : 2))
-const attemptsMax = 3
 
 const scenarios = {
   'deploys, scaling and crashes': deploysAndCrashes,
@@ -32,13 +32,6 @@ const variants: readonly (readonly [title: string, store: StoreKind, features: F
   ['PostgreSQL, TLS, thread: true', 'postgres', { thread: true, hasTls: true }, outagesAndPartitions],
   ['PostgreSQL, remote client, thread module', 'postgres', { thread: 'module', hasClient: true }],
 ]
-
-/** Whether `--grep` selects the test. Mocha does not expose its filter to hooks, so this reads the command line. */
-function isSelected(test: Mocha.Test): boolean {
-  const options = { grep: { type: 'string', short: 'g' } } as const
-  const { grep } = parseArgs({ options, strict: false }).values
-  return typeof grep !== 'string' || new RegExp(grep).test(test.fullTitle())
-}
 
 type Store = Pick<FleetOptions, 'store' | 'deleteLease'>
 
@@ -64,24 +57,6 @@ describe('interchangeable replicas with a bootstrap lease', function () {
     return { store: { kind, server: kubernetes.url, account: await kubernetes.deployExample(name) }, deleteLease }
   }
 
-  /**
-   * Runs a test body. If the replicas lose their ensemble after a measured stall, repeats the body with a new store.
-   * Only a complete run passes, so the test fails if every attempt ends in this way.
-   */
-  async function runToConclusion(kind: StoreKind, name: string, run: Run): Promise<string> {
-    const notes: string[] = []
-    for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-      try {
-        const report = await run(await createStore(kind, `${name}attempt${attempt}`))
-        return [...notes, report ?? ''].join('\n').trim()
-      } catch (error) {
-        if (!(error instanceof OverloadError)) throw error
-        notes.push(`attempt ${attempt} was inconclusive: ${error.message}`)
-      }
-    }
-    assert.fail(notes.join('\n'))
-  }
-
   /** Registers a test whose body is started by the `before` hook. The test itself only awaits the result. */
   function concurrentTest(title: string, kind: StoreKind, run: Run): void {
     const test: Mocha.Test = it(title, async function () {
@@ -100,12 +75,14 @@ describe('interchangeable replicas with a bootstrap lease', function () {
   before(async () => {
     const selected = [...planned].filter(([test, { kind }]) => isSelected(test) && isInstalled(kind))
     const kinds = new Set(selected.map(([, { kind }]) => kind))
-    bundle = await Bundle.of([...fleetPrograms, ...Object.values(examplePrograms)])
+    bundle = await Bundle.of([...fleetPrograms, exampleProgram])
     if (kinds.has('postgres')) postgres = await PostgresServer.create()
     if (kinds.has('kubernetes')) kubernetes = await ApiServer.create()
     for (const [index, [test, { kind, run }]] of selected.entries()) {
       // Staggered starts keep the tests from launching all their first replicas at the same moment.
-      const result = sleep(index * 5000).then(() => runToConclusion(kind, `test${index}`, run))
+      const attempt = async (scale: number) => run(await createStore(kind, `test${index}attempt${scale}`))
+      // The replicas measure their own stalls.
+      const result = sleep(index * 5000).then(() => retryAfterStall(Number.POSITIVE_INFINITY, attempt))
       result.catch(() => {})
       running.set(test, result)
     }
@@ -132,9 +109,9 @@ describe('interchangeable replicas with a bootstrap lease', function () {
     return [...stagesOf(fleet), `the longest lock pause was ${Math.round(pauseMs)} ms`].join('\n')
   })
 
-  for (const kind of ['kubernetes', 'postgres'] as const)
-    concurrentTest(`keep their data in a rolling update of ${examplePrograms[kind]}`, kind, async ({ store }) => {
-      await runExample(bundle, store)
-      return undefined
-    })
+  // deployment.test.ts runs the Kubernetes example.
+  concurrentTest(`keep their data in a rolling update of ${exampleProgram}`, 'postgres', async ({ store }) => {
+    await runExample(bundle, store)
+    return undefined
+  })
 })

@@ -1,4 +1,4 @@
-/** Runs the two bootstrap lease examples as real processes, with the default `replaceAfterMs`. */
+/** Runs the PostgreSQL example as real processes, with the default `replaceAfterMs`. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -7,13 +7,9 @@ import { until } from '../../integration/sockets/fixture.ts'
 import type { Bundle } from '../../support/bundle.ts'
 import { Children, isRunning, outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { exampleManifest } from './api-server.ts'
 import { patienceMs, type StoreSettings } from './settings.ts'
 
-export const examplePrograms: Readonly<Record<StoreSettings['kind'], string>> = {
-  kubernetes: 'examples/frameworks/kubernetes-deployment/server.mjs',
-  postgres: 'examples/frameworks/postgres-replicas/server.mjs',
-}
+export const exampleProgram = 'examples/frameworks/postgres-replicas/server.mjs'
 
 interface Instance {
   readonly process: ChildProcess
@@ -21,23 +17,9 @@ interface Instance {
   readonly url: string
 }
 
-function replaceOnce(text: string, find: string, replacement: string): string {
+export function replaceOnce(text: string, find: string, replacement: string): string {
   assert.equal(text.split(find).length, 2, `the example must contain ${find} exactly once`)
   return text.replace(find, () => replacement)
-}
-
-/** Writes a copy of the bundled example that takes its member port and service account from the test. */
-function adaptExample(bundle: Bundle, store: StoreSettings): { program: string; env: NodeJS.ProcessEnv } {
-  const program = bundle.programOf(examplePrograms[store.kind])
-  const source = replaceOnce(readFileSync(program, 'utf8'), 'port: 7400', 'port: Number(process.env.MEMBER_PORT)')
-  if (store.kind === 'postgres') {
-    writeFileSync(program, source)
-    return { program, env: { DATABASE_URL: store.url, PRIVATE_IP: '127.0.0.1', HOST: '127.0.0.1' } }
-  }
-  const call = `kubernetesLease("orders", ${JSON.stringify({ account: store.account })})`
-  writeFileSync(program, replaceOnce(source, 'kubernetesLease("orders")', call))
-  const { hostname, port } = new URL(store.server)
-  return { program, env: { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, POD_IP: '127.0.0.1' } }
 }
 
 /** Requests a path until the response is successful, and resolves with the response body. */
@@ -53,9 +35,14 @@ function get({ process, output, url }: Instance, path: string): Promise<string> 
 
 /** Starts three instances, replaces all of them, and checks the probes, the visit counter and the exit codes. */
 export async function runExample(bundle: Bundle, store: StoreSettings): Promise<void> {
-  const { program, env } = adaptExample(bundle, store)
-  const probes = [...exampleManifest.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path = '']) => path)
-  assert.deepEqual(probes, ['/live', '/live', '/ready'])
+  assert.ok(store.kind === 'postgres')
+  const program = bundle.programOf(exampleProgram)
+  const source = readFileSync(program, 'utf8')
+  // A repeated attempt finds the program already adapted.
+  if (!source.includes('MEMBER_PORT'))
+    writeFileSync(program, replaceOnce(source, 'port: 7400', 'port: Number(process.env.MEMBER_PORT)'))
+  const env = { DATABASE_URL: store.url, PRIVATE_IP: '127.0.0.1', HOST: '127.0.0.1' }
+  const probes = ['/live', '/ready']
   await using children = new Children()
 
   const start = async (): Promise<Instance> => {

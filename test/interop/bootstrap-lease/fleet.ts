@@ -12,6 +12,7 @@ import type { Bundle } from '../../support/bundle.ts'
 import { Children, isRunning, outputOf, stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn, portOf } from '../../support/loopback.ts'
+import { StallError } from '../../support/stalls.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { Journal } from './journal.ts'
 import { type Access, now, patienceMs, type Settings, type StoreSettings, type View } from './settings.ts'
@@ -54,12 +55,6 @@ export interface StageResult {
   /** The longest interval between two turns of the ledger lock. */
   readonly pauseMs: number
 }
-
-/**
- * Marks a run as inconclusive. A handover and a lease renewal have fixed time limits, so replicas that are starved of
- * CPU can legitimately lose their ensemble. A lock with two holders is never excused in this way.
- */
-export class OverloadError extends Error {}
 
 export class Fleet implements AsyncDisposable {
   readonly options: FleetOptions
@@ -172,9 +167,10 @@ export class Fleet implements AsyncDisposable {
       const view = await this.untilSettled(this.replicas)
       const outcome = this.#outcomeOf(view)
       const hasStalled = this.#journal.entries.some(({ type, at }) => type === 'stalled' && at > startedAt)
+      // Stalled replicas can legitimately lose their ensemble. A lock with two holders is never excused.
       if (hasStalled && outcome.startsWith('lost') && !expected.includes(outcome)) {
         this.#journal.assertExclusive()
-        throw new OverloadError(`the machine stalled replicas for over 1 s, and "${title}" ended as "${outcome}"`)
+        throw new StallError(`the machine stalled replicas for over 1 s, and "${title}" ended as "${outcome}"`)
       }
       assert.ok(
         expected.includes(outcome),
@@ -194,7 +190,7 @@ export class Fleet implements AsyncDisposable {
       this.results.push({ title, outcome, pauseMs: Math.max(0, ...steps.map(({ from, to }) => to.at - from.at)) })
       this.#lastView = view
     } catch (cause) {
-      if (cause instanceof OverloadError) throw cause
+      if (cause instanceof StallError) throw cause
       throw new Error(`${title}: ${(cause as Error).message}\n${this.#diagnostics()}`, { cause })
     }
   }

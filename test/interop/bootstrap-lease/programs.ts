@@ -15,6 +15,10 @@ const debianDirectories = existsSync(debian) ? readdirSync(debian).map((version)
 /** The result of looking for a server: the directory of its programs, or the reason why it is unavailable. */
 type Installation = { readonly directory: string; readonly reason?: never } | { readonly reason: string }
 
+const isFull = Boolean(process.env['CI_FULL'])
+/** The programs that only deployment.test.ts needs. */
+const controllers = ['kube-controller-manager', 'kube-scheduler', 'kubectl']
+
 let kubernetes: Installation | undefined
 
 function findPostgres(): Installation {
@@ -27,9 +31,9 @@ function findPgBouncer(): Installation {
   return directory === undefined ? { reason: 'PgBouncer is missing: apt-get install -y pgbouncer' } : { directory }
 }
 
-/** Finds `kube-apiserver` and `etcd` on PATH, or installs them from conda-forge into a temporary folder. */
+/** Finds the control plane and `kubectl` on PATH, or installs them from conda-forge into a temporary folder. */
 function findKubernetes(): Installation {
-  const directory = directoryWith(['kube-apiserver', 'etcd'])
+  const directory = directoryWith(['kube-apiserver', 'etcd', ...(isFull ? controllers : [])])
   if (directory !== undefined) return { directory }
   if (process.platform !== 'linux' || directoryWith(['micromamba']) === undefined)
     return {
@@ -38,7 +42,7 @@ function findKubernetes(): Installation {
   const folder = new TempFolder()
   process.once('exit', () => folder[Symbol.dispose]())
   const flags = ['--yes', '--quiet', '--prefix', folder.at('env'), '--override-channels', '--channel', 'conda-forge']
-  const args = ['create', ...flags, 'kubernetes-server=1.34', 'etcd']
+  const args = ['create', ...flags, 'kubernetes-server=1.34', 'etcd', ...(isFull ? ['kubernetes-client=1.34'] : [])]
   const { status, stderr, error } = spawnSync('micromamba', args, { encoding: 'utf8', timeout: 300_000 })
   if (status === 0) return { directory: folder.at('env', 'bin') }
   return { reason: `micromamba could not install kubernetes-server and etcd: ${error?.message ?? stderr.trim()}` }

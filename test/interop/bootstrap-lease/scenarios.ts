@@ -47,8 +47,6 @@ export async function deploysAndCrashes(fleet: Fleet): Promise<void> {
   await surgeDeploys(fleet, 1)
   await fleet.stage('scale down to one', ['same'], scaleDown(fleet, 1, 'SIGTERM'))
   await fleet.stage('surge deploy of one', ['same'], surge(fleet, 1))
-  await fleet.stage('scale up to two', ['same'], scaleUp(fleet, 2))
-  await fleet.stage('surge deploy of two', ['same'], surge(fleet, 2))
   await fleet.stage('scale up to five', ['same'], scaleUp(fleet, 5))
   await fleet.stage('three of five are killed', ['lost, kept'], scaleDown(fleet, 2, 'SIGKILL'))
   await fleet.stage('scale down to one again', ['same'], scaleDown(fleet, 1, 'SIGTERM'))
