@@ -5,12 +5,13 @@
 import { randomBytes } from 'node:crypto'
 import { atMost } from '../../lib/api/at-most.ts'
 import { textOfError, warnOf } from '../../lib/api/emit.ts'
-import { emitWarning } from '../../lib/base/ambient.ts'
+import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import { CoordError } from '../../lib/base/errors.ts'
+import { emitWarning } from '../../lib/base/warnings.ts'
 import { hasEnded, isTransient, type RecipeContext } from '../../lib/recipes/common/context.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
-import type { Group, GroupMembership } from '../../lib/recipes/groups/group.ts'
+import type { Group } from '../../lib/recipes/groups/group.ts'
 import type { Subscription, Topic } from '../../lib/recipes/topics/topic.ts'
 import { decodeBatch, serverIdLength } from './batches.ts'
 import { type Envelope, History } from './history.ts'
@@ -20,8 +21,10 @@ import {
   encodeMessage,
   type Marker,
   type Message,
+  overloadedText,
   type Query,
   type Reply,
+  recipientOf,
   type SavedSession,
 } from './messages.ts'
 import { Outbox } from './outbox.ts'
@@ -33,12 +36,19 @@ import { type RequestOptions, Requests } from './requests.ts'
  */
 const sessionWaitMs = 1000
 
+const unpublishedText = 'The Socket.IO adapter closed before it could publish all of its messages to the other servers.'
+const localOnlyText =
+  'The Socket.IO adapter reaches only local clients, because it is no longer connected to the ensemble. When shutting down, await io.close() before coord.close().'
+const nothing = (): void => {}
+
 /** Sends a reply to the server that sent the current message. */
 export type Responder = (type: Reply['type'], values: unknown[]) => void
 
 /** The interface through which the cluster calls the adapter of a namespace. */
 export interface NamespaceHandler {
   readonly hasSockets: boolean
+  /** Whether the server accepts connections, or the namespace has listeners. */
+  readonly isServing: boolean
   /** Applies a message from another server to the local sockets. */
   onMessage(message: Message, respond: Responder): void
   /** Called when the local sockets may have missed messages. */
@@ -79,10 +89,12 @@ export class Cluster {
   readonly #claims = new Map<number, (session: SavedSession | undefined) => void>()
   readonly #stopping = new AbortController()
   readonly #disown: () => void
-  #subscription: Subscription | undefined
-  #membership: GroupMembership<Buffer> | undefined
-  #closed: Promise<void> | undefined
-  #hasFailed = false
+  /** The topic subscription and the view of the server group. After closing, they exist only while requests need them. */
+  #listening: Promise<readonly Subscription[]> | undefined
+  /** Undefined while this process only emits, so that other servers do not wait for its replies. */
+  #membership: Promise<Subscription> | undefined
+  /** Whether all namespaces have closed. Disconnect handlers can still send messages until the client closes. */
+  #isClosed = false
   #hasWarnedOfClose = false
 
   /**
@@ -100,62 +112,89 @@ export class Cluster {
       serverId,
       batchMs,
       bufferBytes,
-      publish: (batch) => topic.publish(batch),
+      // Subscribe first, because a request needs to see itself and its replies.
+      publish: (batch) => Promise.allSettled([this.#listening]).then(() => topic.publish(batch)),
       onDropped: (sequence, isFirst) => {
         this.history?.onDropped(sequence)
         if (isFirst)
           emitWarning(
+            'COORD_WARN_SOCKET_IO',
             `The Socket.IO adapter is dropping messages for the other servers, because its unpublished messages exceed bufferBytes (${bufferBytes}). Check that the ensemble has a quorum.`,
           )
       },
     })
     this.#disown = context.own(this)
     this.ready = this.#start()
-    this.ready.catch((error: unknown) => {
-      this.#hasFailed = true
-      if (this.#closed === undefined)
-        warnOf('The Socket.IO adapter failed to start, so a broadcast reaches only local clients', error)
-      void this.close()
-    })
+    this.ready.catch((error: unknown) => this.#onFailure(error))
   }
 
-  /** The number of servers in the server group, including this server. */
   get serverCount(): number {
-    return 1 + (this.#membership?.members.filter(({ name }) => name !== this.#serverId).length ?? 0)
+    return this.#requests.serverCount
   }
 
   get isConnected(): boolean {
-    return this.#closed === undefined && this.settings.context.state === 'connected'
+    return !this.#stopping.signal.aborted && this.settings.context.state === 'connected'
+  }
+
+  /** Whether closing the client must wait for what disconnect handlers have sent (api/graceful-drain.ts). */
+  get isWorking(): boolean {
+    return this.#isClosed && this.isConnected && (this.#outbox.hasUnpublished || !this.#requests.isIdle)
+  }
+
+  async finishWork({ stop }: DrainSignals): Promise<void> {
+    if (this.isWorking) await untilLimit(this.#flush(), stop)
+  }
+
+  /** Joins the server group, because this process accepts connections or listens for events. Idempotent. */
+  serve(): void {
+    if (this.#membership !== undefined || this.#isClosed) return
+    const options = { name: this.#serverId, signal: this.#stopping.signal }
+    const join = (): Promise<Subscription> => this.#open(() => this.settings.group.join(undefined, options))
+    this.#membership = this.#listen().then(join)
+    this.#membership.catch((error: unknown) => this.#onFailure(error))
   }
 
   add(nsp: string, handler: NamespaceHandler): void {
     this.#namespaces.set(nsp, handler)
   }
 
-  /** Unregisters a Socket.IO namespace. If no namespaces remain, disconnects this server from the other servers. */
+  /**
+   * Unregisters a Socket.IO namespace, waits for the pending requests and publishes the buffered messages. The last
+   * namespace also leaves the server group. Does not wait while the ensemble is unavailable.
+   */
   async remove(nsp: string, handler: NamespaceHandler): Promise<void> {
+    const { context, requestTimeoutMs } = this.settings
     if (this.#namespaces.get(nsp) === handler) this.#namespaces.delete(nsp)
-    if (this.#namespaces.size === 0) await this.close()
+    this.#isClosed ||= this.#namespaces.size === 0
+    const done = Promise.allSettled([
+      this.#isClosed && this.#membership?.then((joined) => joined.close()),
+      this.#flush(),
+    ])
+    if (this.isConnected) await atMost(context.clock, requestTimeoutMs, done)
+    if (this.#isClosed && !this.isConnected && this.#outbox.hasUnpublished) this.#warnOfClose(unpublishedText)
   }
 
   /**
-   * Queues a message for the other servers. Returns its sequence number, or undefined after the cluster connection has
-   * closed. Throws if the message cannot be encoded.
+   * Queues a message for the other servers. Returns its sequence number, or undefined after the client has closed.
+   * Throws if the message cannot be encoded.
    */
   send(message: Message): number | undefined {
     if (this.#stopping.signal.aborted || hasEnded(this.settings.context)) {
-      this.#warnOfClose()
+      this.#warnOfClose(localOnlyText)
       return undefined
     }
     const bytes = encodeMessage(message)
-    const sequence = this.#outbox.add(bytes, message.type !== 'broadcast' && message.type !== 'session')
-    this.history?.onSent(sequence, message, bytes)
+    const isUrgent = this.#isClosed || (message.type !== 'broadcast' && message.type !== 'session')
+    const sequence = this.#outbox.add(bytes, isUrgent, 'to' in message)
+    if (!this.#isClosed) this.history?.onSent(sequence, message, bytes)
     return sequence
   }
 
   /** Sends a request, and resolves when it is complete. Throws if the request cannot be encoded. */
   request(message: Query | Marker, options: RequestOptions): Promise<void> {
-    return this.#track(this.send(message), options)
+    const completed = this.#track(this.send(message), options)
+    if (this.#isClosed) void this.#listen().then(() => this.#flush(), nothing)
+    return completed
   }
 
   /**
@@ -184,35 +223,41 @@ export class Cluster {
     return claimed
   }
 
-  /** Publishes the buffered messages if the ensemble is available, and leaves the server group. Idempotent. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close()
-    return this.#closed
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
-  async #close(): Promise<void> {
-    const { context, requestTimeoutMs } = this.settings
-    const isAvailable = (): boolean => !this.#hasFailed && context.state === 'connected'
-    if (isAvailable()) await atMost(context.clock, requestTimeoutMs, this.#outbox.drain())
+  /** Stops for good, because the client has closed or the adapter has failed. */
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping.abort()
-    if (this.#outbox.close())
-      emitWarning('The Socket.IO adapter closed before it could publish all of its messages to the other servers.')
+    if (this.#outbox.hasUnpublished) this.#warnOfClose(unpublishedText)
+    this.#outbox.close()
     this.#requests.rejectAll(new CoordError('COORD_CLOSED'))
-    const left = Promise.allSettled([this.#subscription?.close(), this.#membership?.close()])
-    if (isAvailable()) await atMost(context.clock, requestTimeoutMs, left)
     this.#disown()
+    void this.#membership?.then((joined) => joined.close()).catch(nothing)
+    this.#stopListening()
   }
 
-  #warnOfClose(): void {
-    if (this.#hasWarnedOfClose || this.#namespaces.size === 0) return
+  /** Waits for the pending requests and for any that their callers send next, and publishes the buffered messages. */
+  async #flush(): Promise<void> {
+    do {
+      await this.#requests.untilIdle()
+      await new Promise<void>((resolve) => this.settings.context.clock.afterMicrotasks(resolve))
+      await this.#outbox.flush()
+    } while (this.#isClosed && !this.#requests.isIdle)
+    if (this.#isClosed) this.#stopListening()
+  }
+
+  #onFailure(error: unknown): void {
+    if (this.#stopping.signal.aborted) return
+    if (!this.#isClosed)
+      warnOf(
+        'COORD_WARN_SOCKET_IO',
+        'The Socket.IO adapter failed to start, so a broadcast reaches only local clients',
+        error,
+      )
+    void this[Symbol.asyncDispose]()
+  }
+
+  #warnOfClose(text: string): void {
+    if (!this.#hasWarnedOfClose) emitWarning('COORD_WARN_SOCKET_IO', text)
     this.#hasWarnedOfClose = true
-    emitWarning(
-      'The Socket.IO adapter reaches only local clients, because it is no longer connected to the ensemble. When shutting down, await io.close() before coord.close().',
-    )
   }
 
   #track(sequence: number | undefined, options: RequestOptions): Promise<void> {
@@ -221,22 +266,34 @@ export class Cluster {
   }
 
   async #start(): Promise<void> {
-    const { topic, group, requestTimeoutMs } = this.settings
-    const { signal } = this.#stopping
-    const onGap = (): void => this.#onGap('this server was disconnected from the ensemble for too long or fell behind')
-    this.#subscription = await this.#open(() =>
-      topic.subscribe((batch, { offset }) => this.#onBatch(batch, offset), { onGap, signal }),
-    )
-    if ([...this.#namespaces.values()].some(({ hasSockets }) => hasSockets))
+    await this.#listen()
+    const handlers = [...this.#namespaces.values()]
+    if (handlers.some(({ hasSockets }) => hasSockets))
       this.#onGap('clients connected before the adapter was ready; await io.sockets.adapter.init() before listening')
-    this.#outbox.start()
     // Connection state recovery needs this server's current position in the replicated log. To obtain the position,
     // publish a `hello` message and wait for the subscription to deliver it.
-    const options = { name: 'init', timeoutMs: requestTimeoutMs, awaitsResponses: false }
-    const greeted = this.history && this.request({ type: 'hello' }, options).catch(() => {})
-    this.#membership = await this.#open(() => group.join(undefined, { name: this.#serverId, signal }))
-    this.#requests.follow(this.#membership)
-    await greeted
+    const options = { name: 'init', timeoutMs: this.settings.requestTimeoutMs, awaitsResponses: false }
+    const greeted = this.history && this.request({ type: 'hello' }, options).catch(nothing)
+    if (handlers.some(({ isServing }) => isServing)) this.serve()
+    await Promise.all([this.#membership, greeted])
+  }
+
+  /** Subscribes to the topic and watches the server group, unless this server already does. */
+  #listen(): Promise<readonly Subscription[]> {
+    const { topic, group } = this.settings
+    const { signal } = this.#stopping
+    const onGap = (): void => this.#onGap('this server was disconnected from the ensemble for too long or fell behind')
+    this.#listening ??= Promise.all([
+      this.#open(() => topic.subscribe((batch, { offset }) => this.#onBatch(batch, offset), { onGap, signal })),
+      this.#open(() => group.watch({ signal })).then((view) => this.#requests.follow(view)),
+    ])
+    return this.#listening
+  }
+
+  #stopListening(): void {
+    void this.#listening?.then((opened) => Promise.all(opened.map((handle) => handle.close()))).catch(nothing)
+    this.#listening = undefined
+    this.history?.reset()
   }
 
   /** Calls `open` to subscribe to the topic or join the server group, and retries transient errors with backoff. */
@@ -283,7 +340,9 @@ export class Cluster {
     const { sender, zxid, sequence, bytes } = envelope
     const isOwn = sender === this.#serverId
     if (this.history !== undefined || !isOwn) {
-      const message = decodeMessage(bytes)
+      // A reply to another server matters only for its position, like a `hello`.
+      const isForeign = (recipientOf(bytes) ?? this.#serverId) !== this.#serverId
+      const message: Message = isForeign ? { type: 'hello' } : decodeMessage(bytes)
       this.history?.onReceived(message, envelope)
       if (message.type === 'claim') {
         const session = this.history?.takeSession(message.nsp, message.pid)
@@ -299,10 +358,14 @@ export class Cluster {
   /** Handles another server's message. */
   #dispatch(message: Message, { sender, sequence }: Envelope): void {
     const respond: Responder = (type, values) => {
+      const reply = { type, to: sender, request: sequence }
+      // Results may fill half of the space for replies, and the rest is for errors. Beyond that, the request times out.
+      const usage = this.#outbox.replyBytes / this.settings.bufferBytes
+      if (usage >= 1 || this.#membership === undefined) return
       try {
-        this.send({ type, to: sender, request: sequence, values })
+        this.send(usage < 0.5 ? { ...reply, values } : { ...reply, values: [], error: overloadedText })
       } catch (error) {
-        this.send({ type, to: sender, request: sequence, values: [], error: textOfError(error) })
+        this.send({ ...reply, values: [], error: textOfError(error) })
       }
     }
     if ('to' in message) {
@@ -326,7 +389,11 @@ export class Cluster {
     this.history?.reset()
     for (const handler of [...this.#namespaces.values()]) handler.onGap()
     if (onGap !== undefined) onGap(reason)
-    else emitWarning(`The Socket.IO clients of this server may have missed broadcasts: ${reason}.`)
+    else
+      emitWarning(
+        'COORD_WARN_MESSAGES_MISSED',
+        `The Socket.IO clients of this server may have missed broadcasts: ${reason}.`,
+      )
   }
 }
 

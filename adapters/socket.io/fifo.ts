@@ -12,6 +12,10 @@ export class Fifo<T> {
     return this.#items[this.#head + index]
   }
 
+  *fromNewest(): Generator<T> {
+    for (let index = this.length - 1; index >= 0; index -= 1) yield this.at(index) as T
+  }
+
   push(item: T): void {
     this.#items.push(item)
   }

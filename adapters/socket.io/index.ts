@@ -25,8 +25,9 @@ export interface SocketIoAdapterOptions extends RecipeAcl {
   readonly path?: string | undefined
   /**
    * The minimum interval between two batches of broadcasts from this server, in milliseconds. It is the longest delay
-   * that batching adds for the clients of other servers. A broadcast after a quiet period is not delayed.
-   * @defaultValue 40
+   * that batching adds for the clients of other servers. A broadcast after a quiet period is not delayed. A higher
+   * value saves CPU time.
+   * @defaultValue 0
    */
   readonly batchMs?: number | undefined
   /**
@@ -79,7 +80,7 @@ export function createAdapter(client: Client, options: SocketIoAdapterOptions = 
   if (typeof client?.namespace !== 'function')
     throw new TypeError('createAdapter expects a coord or a client as its first argument')
   checkOptions('createAdapter', options, optionNames)
-  const { path = '/socket.io', batchMs = 40, requestTimeoutMs = 5000, onGap, acl } = options
+  const { path = '/socket.io', batchMs = 0, requestTimeoutMs = 5000, onGap, acl } = options
   const { bufferBytes = 64 * 2 ** 20, historyBytes = 32 * 2 ** 20 } = options
   requirePath(path)
   requireMs('batchMs', batchMs, 0)
@@ -104,6 +105,9 @@ export function createAdapter(client: Client, options: SocketIoAdapterOptions = 
   // Socket.IO calls this function with `new`, which an arrow function does not support.
   return function adapterOf(namespace) {
     const { server } = namespace
+    // Both features are new in 4.8. Either suffices, because one is private and a transpiler can remove the other.
+    if (!('_preConnectSockets' in namespace) && server.close.constructor.name !== 'AsyncFunction')
+      throw new TypeError('the embedded-coord adapter needs Socket.IO 4.8 or later: run npm install socket.io@latest')
     const cluster =
       clusters.get(server) ?? new Cluster(settings, server._opts.connectionStateRecovery?.maxDisconnectionDuration)
     clusters.set(server, cluster)

@@ -63,9 +63,12 @@ export interface Reply {
   readonly to: string
   readonly request: number
   readonly values: unknown[]
-  /** The reason why the server could not encode its reply. */
+  /** The reason why the server could not encode or buffer its reply. */
   readonly error?: string
 }
+
+/** The `error` of a reply that did not fit into the sender's buffer. */
+export const overloadedText = 'another server has too many unpublished replies: send fewer requests at a time'
 
 export type Message =
   | Broadcast
@@ -164,6 +167,10 @@ function checkShape(message: Message): void {
     if (!Array.isArray(Reflect.get(holder, name)))
       throw new TypeError(`the ${message.type} message has no ${name} array`)
 }
+
+/** Returns the server that an encoded reply is addressed to, without decoding the reply. Undefined for other messages. */
+export const recipientOf = (bytes: Buffer): string | undefined =>
+  /^\[\{"type":"(?:response|ack)","to":"(\w+)"/.exec(bytes.toString('latin1', lengthBytes, 64))?.[1]
 
 /** Decodes a message. Binary values become `Buffer`s. Throws if the bytes are not a message. */
 export function decodeMessage(bytes: Buffer): Message {

@@ -9,12 +9,13 @@ import { randomUUID } from 'node:crypto'
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Room, type Session, type SocketId } from 'socket.io-adapter'
 import { warnOf } from '../../lib/api/emit.ts'
+import { yieldIfNeeded } from '../../lib/api/slices.ts'
 import { queueMicrotask } from '../../lib/base/ambient.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import type { Cluster, NamespaceHandler, Responder } from './cluster.ts'
 import { formatOffset, type Offset, parseOffset } from './history.ts'
 import type { Message, SavedSession, Selection } from './messages.ts'
-import { coalesceWrites } from './write-coalescing.ts'
+import { coalesceWrites, wasWritable } from './write-coalescing.ts'
 
 /** The packet type of an event in the Socket.IO protocol. */
 const eventType = 2
@@ -84,10 +85,19 @@ export class NamespaceAdapter extends Adapter {
       get hasSockets() {
         return namespace.sockets.size > 0
       },
+      get isServing() {
+        return namespace.server.engine !== undefined || namespace.eventNames().length > 0
+      },
       onMessage: (message, respond) => this.#onMessage(message, respond),
       onGap: () => this.#onGap(),
     }
     cluster.add(namespace.name, this.#handler)
+    // The `newListener` event is unusable here, because a namespace's `emit` broadcasts.
+    const on = namespace.on.bind(namespace)
+    namespace.on = (event, listener) => {
+      cluster.serve()
+      return on(event, listener)
+    }
   }
 
   override init(): Promise<void> {
@@ -194,7 +204,11 @@ export class NamespaceAdapter extends Adapter {
     try {
       this.#cluster.send({ type: 'session', nsp: this.#namespace.name, session: { ...session, joinOffsets } })
     } catch (error) {
-      warnOf('A Socket.IO session cannot be recovered, because its socket.data cannot be encoded', error)
+      warnOf(
+        'COORD_WARN_SOCKET_IO',
+        'A Socket.IO session cannot be recovered, because its socket.data cannot be encoded',
+        error,
+      )
     }
   }
 
@@ -204,6 +218,7 @@ export class NamespaceAdapter extends Adapter {
   }
 
   override addAll(id: SocketId, rooms: Set<Room>): void {
+    this.#cluster.serve()
     this.#recordJoins(id, rooms)
     void super.addAll(id, rooms)
     // Enable write coalescing here rather than in the constructor, because Socket.IO may create the adapter before its
@@ -257,6 +272,17 @@ export class NamespaceAdapter extends Adapter {
     else super.broadcast({ ...packet, data: [...packet.data, formatOffset(history.offset)] }, options)
   }
 
+  /** Sends another server's volatile event to the local sockets that were ready when its batch arrived. */
+  #deliverVolatile(packet: Packet, options: BroadcastOptions): void {
+    const except = new Set(options.except)
+    for (const room of options.rooms.size === 0 ? [undefined] : options.rooms)
+      for (const id of (room === undefined ? this.sids.keys() : this.rooms.get(room)) ?? []) {
+        const socket = this.#namespace.sockets.get(id)
+        if (socket !== undefined && !wasWritable(socket.conn)) except.add(id)
+      }
+    super.broadcast(packet, { ...options, except, flags: { ...options.flags, volatile: false } })
+  }
+
   /**
    * Forwards a broadcast that expects client acknowledgements to the other servers. Resolves with the number of servers
    * that responded, including this server, or with NaN if the request fails.
@@ -303,6 +329,8 @@ export class NamespaceAdapter extends Adapter {
     const nsp = this.#namespace.name
     const session = await this.#cluster.claimSession(nsp, pid)
     if (session === undefined) return null
+    // All claims of a batch resolve together, and a deploy moves all clients of a server at once.
+    await yieldIfNeeded(this.#cluster.settings.context.clock)
     const rooms = new Map(
       session.rooms.map((room, index) => [room, parseOffset(session.joinOffsets[index] ?? '') ?? offset]),
     )
@@ -351,7 +379,8 @@ export class NamespaceAdapter extends Adapter {
   #onMessage(message: Message, respond: Responder): void {
     switch (message.type) {
       case 'broadcast':
-        this.#deliver({ type: eventType, data: message.data }, optionsOf(message))
+        if (message.flags?.volatile) this.#deliverVolatile({ type: eventType, data: message.data }, optionsOf(message))
+        else this.#deliver({ type: eventType, data: message.data }, optionsOf(message))
         break
       case 'broadcastWithAck':
         super.broadcastWithAck(

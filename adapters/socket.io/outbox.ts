@@ -2,7 +2,8 @@
  * Publishes a server's messages in order and in batches.
  *
  * One batch is in flight at a time, and it is retried until it commits. Receivers discard duplicates by the batch
- * number. When the buffer is full, the oldest messages are dropped and the next batch reports the loss.
+ * number. When the buffer is full, the oldest messages are dropped and the next batch reports the loss. Replies are
+ * counted separately, so that they never cause a loss.
  */
 import { dataBytesMax } from '../../lib/api/znodes.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
@@ -27,9 +28,14 @@ export interface OutboxSettings {
 export class Outbox {
   readonly #context: RecipeContext
   readonly #settings: OutboxSettings
-  readonly #queue = new Fifo<Buffer>()
-  readonly #warning = new DeduplicatedWarning('The Socket.IO adapter cannot publish to the other servers; retrying')
+  readonly #queue = new Fifo<{ readonly bytes: Buffer; readonly isReply: boolean }>()
+  readonly #warning = new DeduplicatedWarning(
+    'COORD_WARN_SOCKET_IO',
+    'The Socket.IO adapter cannot publish to the other servers; retrying',
+  )
   #queuedBytes = 0
+  /** The part of `#queuedBytes` that belongs to replies. */
+  #replyBytes = 0
   #lastSequence = 0
   /**
    * The byte offset at which the next batch resumes the oldest queued message. Nonzero if that message is split across
@@ -41,58 +47,59 @@ export class Outbox {
   /** Queued messages up to this sequence number do not wait for the batch interval. */
   #urgentThrough = 0
   #lastSentAt = Number.NEGATIVE_INFINITY
-  #state: 'new' | 'idle' | 'sending' | 'closed' = 'new'
+  #state: 'idle' | 'sending' | 'closed' = 'idle'
   #timer: Timer | undefined
-  #onDrained: (() => void) | undefined
+  /** The pending `flush` calls, with the sequence numbers that they wait for. */
+  readonly #flushes = new Fifo<{ readonly through: number; readonly resolve: () => void }>()
 
   constructor(context: RecipeContext, settings: OutboxSettings) {
     this.#context = context
     this.#settings = settings
   }
 
-  /** Starts publishing. Messages are only buffered until then. */
-  start(): void {
-    if (this.#state !== 'new') return
-    this.#state = 'idle'
-    this.#schedule()
+  get replyBytes(): number {
+    return this.#replyBytes
+  }
+
+  get hasUnpublished(): boolean {
+    return this.#state === 'sending' || this.#queue.length > 0
   }
 
   /** Queues a message and returns its sequence number. */
-  add(message: Buffer, isUrgent: boolean): number {
-    this.#queuedBytes += message.length + bytesPerMessage
+  add(bytes: Buffer, isUrgent: boolean, isReply: boolean): number {
+    this.#queuedBytes += bytes.length + bytesPerMessage
+    if (isReply) this.#replyBytes += bytes.length + bytesPerMessage
     // Drop the oldest messages until the buffer is within its limit. Always keep the new message, so that there is a
     // next batch in which to notify the other servers of the loss.
-    while (this.#queuedBytes > this.#settings.bufferBytes && this.#queue.length > 0) {
+    while (!isReply && this.#queuedBytes - this.#replyBytes > this.#settings.bufferBytes && this.#queue.length > 0) {
       const sequence = this.#firstSequence
       const isFirst = !this.#hasDropped
       this.#removeOldest()
       this.#hasDropped = true
       this.#settings.onDropped(sequence, isFirst)
     }
-    this.#queue.push(message)
+    this.#queue.push({ bytes, isReply })
     this.#lastSequence += 1
     if (isUrgent) this.#urgentThrough = this.#lastSequence
     this.#schedule()
     return this.#lastSequence
   }
 
-  /** Publishes the queued messages without waiting for the batch interval. Resolves once all have committed. */
-  drain(): Promise<void> {
-    this.#urgentThrough = Number.POSITIVE_INFINITY
+  /** Publishes the queued messages without waiting for the batch interval. Resolves once those messages have committed. */
+  flush(): Promise<void> {
     return new Promise((resolve) => {
-      this.#onDrained = resolve
-      if (this.#state === 'new' && this.#queue.length === 0) resolve()
+      this.#urgentThrough = this.#lastSequence
+      this.#flushes.push({ through: this.#lastSequence, resolve })
       this.#schedule()
     })
   }
 
-  /** Stops publishing. Returns whether any message may remain unpublished. */
-  close(): boolean {
-    const hasUnpublished = this.#state === 'sending' || this.#queue.length > 0
+  /** Stops publishing, and discards the queued messages. */
+  close(): void {
     this.#state = 'closed'
     this.#timer?.cancel()
     while (this.#queue.length > 0) this.#removeOldest()
-    return hasUnpublished
+    this.#schedule()
   }
 
   get #firstSequence(): number {
@@ -100,7 +107,10 @@ export class Outbox {
   }
 
   #removeOldest(): void {
-    this.#queuedBytes -= (this.#queue.shift() as Buffer).length + bytesPerMessage
+    const oldest = this.#queue.shift()
+    const size = (oldest?.bytes.length ?? 0) + bytesPerMessage
+    this.#queuedBytes -= size
+    if (oldest?.isReply === true) this.#replyBytes -= size
     this.#continuesAt = 0
   }
 
@@ -109,11 +119,10 @@ export class Outbox {
    * batch is sent as soon as the pending microtasks have run.
    */
   #schedule(): void {
-    if (this.#state !== 'idle') return
-    if (this.#queue.length === 0) {
-      this.#onDrained?.()
-      return
-    }
+    if (this.#state === 'sending') return
+    while ((this.#flushes.at(0)?.through ?? Number.POSITIVE_INFINITY) < this.#firstSequence)
+      this.#flushes.shift()?.resolve()
+    if (this.#queue.length === 0) return
     const { clock } = this.#context
     const isUrgent = this.#urgentThrough >= this.#firstSequence || this.#queuedBytes >= batchBytesMax
     if (!isUrgent && this.#timer !== undefined) return
@@ -168,7 +177,7 @@ export class Outbox {
     }
     this.#hasDropped = false
     for (let space = batchBytesMax; space > 0 && this.#queue.length > 0; ) {
-      const message = this.#queue.at(0) as Buffer
+      const message = this.#queue.at(0)?.bytes as Buffer
       const fragment = {
         messageLength: message.length,
         bytes: message.subarray(this.#continuesAt, this.#continuesAt + space),

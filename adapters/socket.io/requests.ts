@@ -7,8 +7,9 @@
  */
 import { CoordError } from '../../lib/base/errors.ts'
 import type { Clock, Timer } from '../../lib/ports/clock.ts'
+import { PromiseQueue } from '../../lib/recipes/common/waiting.ts'
 import type { GroupView } from '../../lib/recipes/groups/group.ts'
-import type { Reply } from './messages.ts'
+import { overloadedText, type Reply } from './messages.ts'
 
 /**
  * The interval for rechecking whether pending requests are complete, while the cached list of Socket.IO servers may be
@@ -53,19 +54,35 @@ export class Requests {
   readonly #pending = new Map<number, PendingRequest>()
   #servers: GroupView<Buffer> | undefined
   #retry: Timer | undefined
+  readonly #idleWaiters = new PromiseQueue()
 
   constructor(clock: Clock, serverId: string) {
     this.#clock = clock
     this.#serverId = serverId
   }
 
+  get isIdle(): boolean {
+    return this.#pending.size === 0
+  }
+
+  /** The number of servers in the server group, including this server. */
+  get serverCount(): number {
+    return 1 + (this.#servers?.members.filter(({ name }) => name !== this.#serverId).length ?? 0)
+  }
+
+  /** Resolves once no request is pending. */
+  async untilIdle(): Promise<void> {
+    if (!this.isIdle) await this.#idleWaiters.wait(undefined)
+  }
+
   /**
    * Starts tracking the membership of the Socket.IO server group, which determines whose responses a request waits for.
    */
-  follow(servers: GroupView<Buffer>): void {
+  follow(servers: GroupView<Buffer>): GroupView<Buffer> {
     this.#servers = servers
-    servers.on('left', () => this.#checkAll())
+    servers.on('joined', () => this.#checkAll()).on('left', () => this.#checkAll())
     this.#checkAll()
+    return servers
   }
 
   /**
@@ -106,7 +123,8 @@ export class Requests {
     // the server group when the request completed, so Socket.IO does not expect acknowledgements from its clients.
     if (request.isComplete && !request.responders.has(sender)) return
     if (error !== undefined) {
-      this.#fail(sequence, new TypeError(`another server cannot encode its reply to ${request.options.name}: ${error}`))
+      const text = `another server cannot encode its reply to ${request.options.name}: ${error}`
+      this.#fail(sequence, error === overloadedText ? new CoordError('COORD_THROTTLED', error) : new TypeError(text))
       return
     }
     if (type === 'ack') request.options.onAck?.(values[0])
@@ -130,13 +148,14 @@ export class Requests {
   #remove(sequence: number): void {
     this.#pending.get(sequence)?.timer.cancel()
     this.#pending.delete(sequence)
+    if (this.isIdle) this.#idleWaiters.resolveAll()
   }
 
   /** Returns the number of servers that have yet to respond, or undefined if that number is unknown. */
   #missingFor({ zxid, responders, options }: PendingRequest): number | undefined {
     if (zxid === undefined) return undefined
     if (!options.awaitsResponses) return 0
-    if (this.#servers === undefined || this.#servers.stale) return undefined
+    if (this.#servers === undefined || this.#servers.stale || this.#servers.isUpdating) return undefined
     return this.#servers.members.filter(({ name = '', joinedZxid }) => joinedZxid < zxid && !responders.has(name))
       .length
   }

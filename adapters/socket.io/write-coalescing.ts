@@ -4,7 +4,7 @@
  * A batch delivers many events to each client at once, and Engine.IO would write each event separately.
  */
 import type { Writable } from 'node:stream'
-import type { Server } from 'socket.io'
+import type { Server, Socket } from 'socket.io'
 import { nextTick } from '../../lib/base/ambient.ts'
 
 /** The path from an Engine.IO connection to its TCP socket. Only the `ws` transport has all of these properties. */
@@ -15,10 +15,21 @@ interface Connection {
 }
 
 const coalescing = new WeakSet<object>()
+/** The connections that have been written to in the current tick. */
+const flushed = new Set<object>()
 
-function corkUntilNextTick({ transport }: Connection, packets: readonly unknown[]): void {
+/**
+ * Whether a connection was writable at the start of this tick. A batch is delivered in one tick, and Socket.IO would
+ * discard every volatile event after the batch's first event.
+ */
+export const wasWritable = (connection: Socket['conn']): boolean =>
+  connection.transport.writable || flushed.has(connection)
+
+function onFlush(connection: Connection, packets: readonly unknown[]): void {
+  if (flushed.size === 0) nextTick(() => flushed.clear())
+  flushed.add(connection)
   if (packets.length < 2) return
-  const stream = transport.socket?._socket
+  const stream = connection.transport.socket?._socket
   stream?.cork?.()
   nextTick(() => stream?.uncork?.())
 }
@@ -27,5 +38,5 @@ function corkUntilNextTick({ transport }: Connection, packets: readonly unknown[
 export function coalesceWrites({ engine }: Partial<Pick<Server, 'engine'>>): void {
   if (engine === undefined || coalescing.has(engine)) return
   coalescing.add(engine)
-  engine.on('flush', corkUntilNextTick)
+  engine.on('flush', onFlush)
 }

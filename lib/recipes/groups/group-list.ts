@@ -66,6 +66,10 @@ export class GroupList<V> {
     return this.#mirror.zxid
   }
 
+  get hasUnpublished(): boolean {
+    return this.#mirror.hasUnpublished
+  }
+
   get isBehind(): boolean {
     return this.#mirror.isBehind
   }
