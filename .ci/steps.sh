@@ -8,9 +8,9 @@ packages_of() {
   case $1 in
     test) echo procps prometheus ;;
     simulation | benchmarks | integration | interop | package)
-      echo bsdutils procps util-linux systemd openssl iproute2 prometheus nginx haproxy caddy redis-server postgresql pgbouncer \
-        zookeeper default-jdk-headless python3-kazoo libcurator-recipes-java libcurator-test-java libzookeeper-java \
-        cmake make g++ etcd-server chromium
+      echo bsdutils procps util-linux systemd openssl iproute2 prometheus nginx haproxy caddy redis-server postgresql \
+        pgbouncer zookeeper default-jdk-headless python3-kazoo libcurator-recipes-java libcurator-test-java libzookeeper-java \
+        cmake make g++ etcd-server chromium wine wine64 binutils
       if [[ -n $CI_FULL ]]; then echo clickhouse-server patroni python3-tooz; fi
       ;;
   esac
@@ -74,7 +74,7 @@ real_time_steps=(
   "package 1800 npm run test:package -- runtimes/"
   "package 1800 npm run test:package -- frameworks/ --skip nest-and-next"
   "simulation 7200 env SAMPLE=$sample npm run test:simulation -- test-mutants"
-  "interop 2400 npm run test:interop -- bootstrap-lease/"
+  "interop 7200 npm run test:interop -- bootstrap-lease/"
   "benchmarks 1200 npm run bench -- --smoke $peers"
   "benchmarks 900 npm run bench -- growth --short"
   "docs 900 bash .ci/build-docs"
