@@ -154,7 +154,7 @@ export class Faults {
     member.resume()
     member.crashAfterSteps = undefined
     member.disk.failNext = undefined
-    member.diskStalledUntil = 0
+    member.endDiskStall()
     member.start()
   }
 

@@ -41,7 +41,11 @@ export function runSchedule(schedule: Schedule, watching: Watching = {}): SeedRe
   if (schedule.healsToCore) healToCore(world, faults, schedule.isHardCore === true)
   faults.stop()
   breakLink(world)
-  settle(world)
+  try {
+    settle(world)
+  } catch (error) {
+    if (!(error instanceof Violation && error.invariant === 'Liveness' && needsOperator(world))) throw error
+  }
   return {
     seed: options.seed,
     virtualMs: world.now,
@@ -77,6 +81,20 @@ function breakLink(world: World): void {
   if (!between || isNeeded(one) || isNeeded(other)) return
   world.mark('world.brokenLink')
   world.network.breakLink(one, other)
+}
+
+/**
+ * Whether the ensemble is in the one state of divergence that the manual leaves to an operator. Two voters disagree,
+ * one of them because its checkpoint is corrupt, and the third is too far behind to break the tie by replaying the log.
+ */
+function needsOperator({ leader, running }: World): boolean {
+  const zab = leader?.peer?.zab
+  if (zab?.health !== 'doubtful' || running.some(({ status }) => status?.serving)) return false
+  const voters = running.filter(({ id }) => zab.configurations.isVoter(id))
+  const behind = voters.filter(({ peer }) => peer !== undefined && peer.zab.log.last < zab.log.base)
+  const others = voters.filter((member) => !behind.includes(member))
+  const corrupt = others.filter((member) => member.isDiverged && !member.isDiskSound)
+  return behind.length > 0 && corrupt.length * 2 === others.length
 }
 
 /** Heals a single quorum, which must make progress regardless of the other members. */

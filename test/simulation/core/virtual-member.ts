@@ -63,6 +63,8 @@ export abstract class VirtualMember<Spec extends VirtualSpec = VirtualSpec> exte
   readonly #asked = new Map<number, { readonly request: MembershipRequest; readonly answered: Answered | undefined }>()
   #lastAsked = 0
   #asksAgain = false
+  /** Completes the write in progress ahead of its schedule. */
+  #completeWrite: (() => void) | undefined
   readonly #world: VirtualWorld
 
   constructor(world: VirtualWorld, spec: Spec) {
@@ -143,6 +145,7 @@ export abstract class VirtualMember<Spec extends VirtualSpec = VirtualSpec> exte
     this.disturbedAt = this.#world.now
     this.#world.trace(this, 'crashes')
     this.peer = undefined
+    this.#completeWrite = undefined
     this.disk.crash(this.#world.random('disk', this.name).between(0, this.disk.backlog))
     if (!this.spec.isDurable) this.disk.wipe()
     this.#world.network.crash(this)
@@ -281,12 +284,26 @@ export abstract class VirtualMember<Spec extends VirtualSpec = VirtualSpec> exte
   protected write(job: DiskJob): void {
     this.disk.write(
       job,
-      (action) => this.later(this.#world.diskDelay(this), action),
+      (action) => {
+        const complete = (): void => {
+          if (this.#completeWrite !== complete) return
+          this.#completeWrite = undefined
+          action()
+        }
+        this.#completeWrite = complete
+        this.later(this.#world.diskDelay(this), complete)
+      },
       ({ token }) => {
         if (token !== undefined) this.receive({ type: 'persisted', token })
         this.onDurable()
       },
     )
+  }
+
+  /** Ends a stall of the disk, also for the write in progress. */
+  endDiskStall(): void {
+    if (this.diskStalledUntil > this.#world.now && this.#completeWrite !== undefined) this.later(1, this.#completeWrite)
+    this.diskStalledUntil = 0
   }
 
   /** Runs after each durable change. */
