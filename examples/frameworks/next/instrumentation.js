@@ -1,8 +1,7 @@
 // Next runs this once at server startup, before the first request. It does not run during a build.
 export async function register() {
   if (process.env.NEXT_RUNTIME === 'nodejs') {
-    const { getCoord } = await import('./lib/coord.js')
-    const coord = await getCoord()
-    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => coord.close())
+    const { start } = await import('./lib/lifecycle.js')
+    await start()
   }
 }

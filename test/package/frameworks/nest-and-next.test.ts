@@ -1,6 +1,10 @@
 /** Not run in CI, because both frameworks have hundreds of dependencies that take minutes to install. */
 import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { installExample } from '../../support/install.ts'
+import { runScript } from '../tarball/scripts.ts'
 import { describeWebExample } from '../tarball/web-example.ts'
+import { checkNextShutdown } from './next-shutdown.ts'
 
 describeWebExample({ name: 'nest', builds: true, shares: false })
 
@@ -13,4 +17,17 @@ describeWebExample({
   async check(server, { member }) {
     assert.ok(member !== undefined && (await server.get('/')).includes(member), 'the page has the member of the route')
   },
+})
+
+describe('a deploy of the next example', () => {
+  it('builds without joining, and finishes a request and a job after SIGTERM', async () => {
+    const folder = installExample('next')
+    try {
+      // Without COORD_PORT, a build that joins the ensemble fails.
+      runScript(folder, 'build')
+      await checkNextShutdown(folder)
+    } finally {
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
 })

@@ -47,6 +47,10 @@ export class Server {
       stream?.setEncoding('utf8').on('data', (text) => (this.#output += text))
   }
 
+  get output(): string {
+    return this.#output
+  }
+
   /** Requests a path, retrying until the server responds successfully. */
   async get(path = '/'): Promise<string> {
     let last = 'no answer'

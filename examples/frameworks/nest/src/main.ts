@@ -3,6 +3,7 @@ import { Controller, Get, Inject, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import type { Coord } from 'embedded-coord'
 import { COORD, CoordModule } from './coord.module'
+import { MailWorker } from './mail.worker'
 
 @Controller()
 class VisitsController {
@@ -14,7 +15,7 @@ class VisitsController {
   }
 }
 
-@Module({ imports: [CoordModule], controllers: [VisitsController] })
+@Module({ imports: [CoordModule], controllers: [VisitsController], providers: [MailWorker] })
 class AppModule {}
 
 async function main(): Promise<void> {

@@ -1,8 +1,17 @@
+import { connection } from 'next/server'
+import { Suspense } from 'react'
 import { getCoord } from '../lib/coord.js'
 
-export const dynamic = 'force-dynamic'
-
-export default async function Page() {
+async function Member() {
+  await connection() // keeps `next build` from running the rest
   const coord = await getCoord()
   return <p>member {coord.member.id}</p>
+}
+
+export default function Page() {
+  return (
+    <Suspense>
+      <Member />
+    </Suspense>
+  )
 }

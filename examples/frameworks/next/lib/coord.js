@@ -8,5 +8,6 @@ export const getCoord = () =>
     listen: { port: Number(process.env.COORD_PORT) },
     peers: process.env.COORD_PEERS?.split(','), // the founders: the same list in all processes
     secret: process.env.COORD_SECRET,
+    valueEncoding: 'json',
     waitFor: 'start', // the other processes may start later
   }))
