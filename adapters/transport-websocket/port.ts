@@ -15,8 +15,12 @@ import { sleep } from './sleep.ts'
 
 const retryMs = 100
 
-/** This process's listening servers, keyed by `host:port`. */
-const opened = new Map<string, Server>()
+const openedKey = Symbol.for('embedded-coord.openedPorts')
+const globals = globalThis as { [openedKey]?: Map<string, Server> }
+globals[openedKey] ??= new Map()
+
+/** This process's listening servers, keyed by `host:port`. It is global, because a hot reload loads this file again. */
+const opened = globals[openedKey]
 
 /**
  * Starts listening, retrying for up to `waitMs` while another process holds the port. Rejects with an actionable error,
@@ -32,6 +36,8 @@ export async function openPort(
   const deadline = monotonicNow() + waitMs
   const where = `${host}:${port}`
   for (;;) {
+    // Check first, because `bun --hot` lets a second server take over the port without an error.
+    requireUnopened(where)
     const error = await once(server.listen({ port, host, exclusive: true }), 'listening').then(
       () => undefined,
       (failure: NodeJS.ErrnoException) => failure,
@@ -40,13 +46,16 @@ export async function openPort(
       noteOpened(server, host)
       return
     }
-    if (error.code === 'EADDRINUSE' && opened.get(where)?.listening === true) {
-      const text = `this process is already listening on ${where}: call joinEnsemble once and reuse the result, or use another port`
-      throw new CoordError('COORD_ADDRESS_IN_USE', text, { cause: error })
-    }
+    if (error.code === 'EADDRINUSE') requireUnopened(where)
     if (error.code !== 'EADDRINUSE' || monotonicNow() >= deadline) throw explainListenError(error, host, port)
     await sleep(retryMs, signal)
   }
+}
+
+function requireUnopened(where: string): void {
+  if (opened.get(where)?.listening !== true) return
+  const text = `this process is already listening on ${where}: call joinEnsemble once and reuse the result, or use another port`
+  throw new CoordError('COORD_ADDRESS_IN_USE', text)
 }
 
 function noteOpened(server: Server, host: string): void {
