@@ -12,6 +12,3 @@ export const describeValue = (value: object): string => JSON.stringify(value)
 export const printWarning = (code: string, message: string, detail: string | undefined): void =>
   // biome-ignore lint/suspicious/noConsole: a page has no other place for warnings.
   globalThis.console.warn(`[${code}] ${message}${detail === undefined ? '' : `\n${detail}`}`)
-
-/** @deprecated Use `emitWarning` of warnings.ts. */
-export const emitWarning = (text: string, detail?: string): void => printWarning('COORD_WARN_RETRYING', text, detail)

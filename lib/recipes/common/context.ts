@@ -68,9 +68,9 @@ export class DeduplicatedWarning {
   readonly #description: string
   #reported: string | undefined
 
-  constructor(code: WarningCode | (string & {}), description?: string) {
-    this.#code = description === undefined ? 'COORD_WARN_RETRYING' : (code as WarningCode)
-    this.#description = description ?? code
+  constructor(code: WarningCode, description: string) {
+    this.#code = code
+    this.#description = description
   }
 
   warn(error: unknown): void {

@@ -90,9 +90,10 @@ describe('a member warning', () => {
     const { member, hosting } = ensemble.coords[0] as Coord
     const warnings = await warningsOf(async () => {
       member.logUnhandledWarnings(hosting.clock)
-      for (const text of ['the disk is slow', 'the disk is slow', 'the disk is full']) member.onWarning(text)
+      for (const text of ['the disk is slow', 'the disk is slow', 'the disk is full'])
+        member.onWarning(text, 'COORD_WARN_STORE')
       member.on('warning', () => {})
-      member.onWarning('heard')
+      member.onWarning('heard', 'COORD_WARN_STORE')
       await ensemble.advance(10_000)
     })
     assert.deepEqual(warnings, ['the disk is slow', 'the disk is full'])
