@@ -137,6 +137,7 @@ const others = [
   'Lock.isWorking',
   'Worker.isWorking',
   'GroupView.isClosed',
+  'GroupView.isUpdating',
   'Lock.isReleased',
 ]
 
