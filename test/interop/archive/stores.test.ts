@@ -21,6 +21,14 @@ import { requireStore } from '../bootstrap-lease/programs.ts'
 
 const { signal } = new AbortController()
 
+/** Finds `weed` on PATH, or installs it from conda-forge into the folder. */
+function findSeaweedFs(folder: TempFolder): string | undefined {
+  if (spawnSync('weed', ['version']).error === undefined) return 'weed'
+  const flags = ['--yes', '--quiet', '--prefix', folder.at('env'), '--override-channels', '--channel', 'conda-forge']
+  const { status } = spawnSync('micromamba', ['create', ...flags, 'seaweedfs=4'], { timeout: 300_000 })
+  return status === 0 ? folder.at('env', 'bin', 'weed') : undefined
+}
+
 /** Scales a service to zero and back, with a remote client that waits for the archive. */
 async function scaleToZero(archive: Archive): Promise<void> {
   let text: string | undefined
@@ -102,11 +110,13 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
   })
 
   before(async function () {
-    if (spawnSync('weed', ['version']).error !== undefined) {
-      assert.equal(process.env['CI'], undefined, 'install seaweedfs from conda-forge')
+    this.timeout(480_000)
+    folder = new TempFolder()
+    const program = findSeaweedFs(folder)
+    if (program === undefined) {
+      console.log('      skipped, since weed is not on PATH, and micromamba could not install seaweedfs')
       this.skip()
     }
-    folder = new TempFolder()
     const ports = await freePorts(8)
     s3Port = ports[6] as number
     const flags = ['master', 'volume', 'filer', 's3'].flatMap((part, index) => [
@@ -125,7 +135,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
       ...local,
       ...flags,
     ]
-    weed = spawn('weed', args, { cwd: folder.path, env, stdio: 'ignore' })
+    weed = spawn(program, args, { cwd: folder.path, env, stdio: 'ignore' })
     await once(proxy.listen(0, '127.0.0.1'), 'listening')
     process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
     const { S3 } = createRequire(`${installAlone('@aws-sdk/client-s3')}/`)('@aws-sdk/client-s3')
