@@ -20,6 +20,7 @@ import { Copies, numberOfSources } from './copy.ts'
 import type { Mutant } from './mutant.ts'
 import { type RecordedKill, readRecord, writeRecord } from './record.ts'
 import { controls, coreMutants, scenarioMutants, worldMutants } from './table.ts'
+import { isCheck } from './verdict.ts'
 
 const values = optionsOf(import.meta.filename, {
   only: { type: 'string' },
@@ -97,7 +98,8 @@ async function tryMutant(bench: Bench, mutant: Mutant): Promise<void> {
   const kills = values.replay ? 1 : killsWanted
   const { id, in: where, scenario, needs } = mutant
   const outcome = await bench.run({ id, folder, seeds, kills, in: where, scenario, needs })
-  const [first] = outcome.kills
+  const found = outcome.kills.filter(({ check }) => isCheck(check))
+  const [first] = found
   const name = `${mutant.id.padEnd(5)} ${mutant.title}`
   if (first === undefined) {
     survivors += 1
@@ -115,7 +117,7 @@ async function tryMutant(bench: Bench, mutant: Mutant): Promise<void> {
   console.log(
     `${name}: ${isNew ? 'no longer by its own seeds, but by ' : ''}seed ${first.seed}, ${first.message.split('\n')[0]?.slice(0, 140)}`,
   )
-  if (!values.replay) record[mutant.id] = outcome.kills.map(({ seed, check }) => ({ seed, check }))
+  if (!values.replay) record[mutant.id] = found.map(({ seed, check }) => ({ seed, check }))
 }
 
 /** Detects a stale mutant. Replacements are not type-checked, so they may use a name that no longer exists. */
@@ -164,7 +166,7 @@ async function tryScenarios(bench: Bench, mutant: Mutant): Promise<void> {
   const seeds = range(0, titles.length)
   const { kills } = await bench.run({ id: mutant.id, folder, seeds, kills: titles.length, scenarios: titles })
   for (const [index, title] of titles.entries()) {
-    const kill = kills.find(({ seed }) => seed === index)
+    const kill = kills.find(({ seed, check }) => seed === index && isCheck(check))
     if (kill === undefined) failures += 1
     const verdict = kill === undefined ? 'DOES NOT FAIL' : (kill.message.split('\n')[0]?.slice(0, 100) ?? '')
     console.log(`${mutant.id.padEnd(5)} put back, '${title.slice(0, 80)}': ${verdict}`)

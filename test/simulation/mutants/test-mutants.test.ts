@@ -11,6 +11,7 @@ import { sampled } from '../../support/sampled.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 import { applyEdit } from './mutant.ts'
 import { type TestMutant, testMutants } from './test-mutants.ts'
+import { killedCode } from './verdict.ts'
 
 const copied = ['package.json', 'tsconfig.json', '.mocharc.json', 'lib', 'adapters', 'test']
 
@@ -27,30 +28,35 @@ describe('mutation testing', () => {
   it('passes the selected tests on an unmodified copy of the sources', async () => {
     const tests = new Set(mutants.map(({ caughtBy }) => caughtBy))
     // No test hangs without a mutant, so the limits can leave room for a busy machine.
-    assert.ok(await passes(folder.path, ['--timeout=300000', ...tests], 1_200_000))
+    assert.equal(await runMocha(folder.path, [...tests], 1_200_000), 0)
   }).timeout(1_260_000)
 
   for (const mutant of mutants) {
     it(`kills the mutant: ${mutant.title}`, async () => {
-      assert.ok(await isCaught(folder.path, mutant), `${mutant.caughtBy} passes`)
-    }).timeout(180_000)
+      const code = await runMutant(folder.path, mutant)
+      assert.equal(code, killedCode, `${mutant.caughtBy} ${code === 0 ? 'passes' : 'crashes or hangs'}`)
+    }).timeout(660_000)
   }
 })
 
-/** Whether the mutant's tests fail or hang. */
-async function isCaught(folder: string, mutant: TestMutant): Promise<boolean> {
+/** Returns the exit code of the mutant's tests. */
+async function runMutant(folder: string, mutant: TestMutant): Promise<unknown> {
   const source = join(folder, mutant.file)
   const original = readFileSync(source, 'utf8')
   writeFileSync(source, applyEdit(mutant.title, mutant, original))
   try {
-    return !(await passes(folder, [mutant.caughtBy], 105_000))
+    return await runMocha(
+      folder,
+      ['--require', './test/simulation/mutants/exit-on-failure.ts', mutant.caughtBy],
+      600_000,
+    )
   } finally {
     writeFileSync(source, original)
   }
 }
 
-async function passes(folder: string, args: readonly string[], limitMs: number): Promise<boolean> {
-  const mocha = spawn(process.execPath, ['node_modules/mocha/bin/mocha.js', '--bail', ...args], {
+async function runMocha(folder: string, args: readonly string[], limitMs: number): Promise<unknown> {
+  const mocha = spawn(process.execPath, ['node_modules/mocha/bin/mocha.js', '--bail', '--timeout=300000', ...args], {
     cwd: folder,
     stdio: 'ignore',
     detached: true,
@@ -59,5 +65,5 @@ async function passes(folder: string, args: readonly string[], limitMs: number):
   const limit = setTimeout(() => process.kill(-(mocha.pid as number), 'SIGKILL'), limitMs)
   const [code] = await once(mocha, 'exit')
   clearTimeout(limit)
-  return code === 0
+  return code
 }

@@ -15,6 +15,7 @@ import type { FaultKind } from '../world/plan.ts'
 import type * as RunPlan from '../world/run-plan.ts'
 import type * as Scenarios from '../world/scenarios.ts'
 import type * as Swarm from '../world/swarm.ts'
+import { isCheck } from './verdict.ts'
 
 /** The seeds to run in order against one copy, until `kills` of them have failed. */
 export interface Job {
@@ -105,7 +106,7 @@ async function perform(job: Job): Promise<void> {
       else plays[seed]?.()
     } catch (error) {
       failure = failureOf(error)
-      found += 1
+      if (isCheck(failure.check)) found += 1
     }
     report({ id, type: 'seed', seed, failure })
     if (found >= kills) break
