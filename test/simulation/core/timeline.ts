@@ -84,7 +84,8 @@ function describeMessage(message: Message): string {
 function describeValue(value: unknown): string {
   if (typeof value === 'bigint') return formatZxid(value as Zxid)
   if (Array.isArray(value)) return `[${value.length}]`
-  if (typeof value === 'object' && value !== null) return 'id' in value && typeof value.id === 'string' ? shortId(value.id as MemberId) : '{…}'
+  if (typeof value === 'object' && value !== null)
+    return 'id' in value && typeof value.id === 'string' ? shortId(value.id as MemberId) : '{…}'
   return String(value)
 }
 
