@@ -4,6 +4,9 @@ import { describeValue } from '../base/ambient.ts'
 /** The maximum number of errors in one description. Causes can be cyclic, and `errors` can have thousands of entries. */
 const errorsMax = 8
 
+/** The length to which a message is cut if other errors follow it, because stored descriptions are truncated. */
+const headlineLengthMax = 400
+
 /** The number of characters kept from the stack traces of one failure. */
 const stackLengthMax = 2000
 
@@ -37,8 +40,10 @@ function describe(value: unknown, seen: Set<unknown>): string {
   for (const part of parts.slice(0, errorsMax))
     if (!seen.has(part) && seen.size < errorsMax) shown.push(describe(part, seen))
   if (shown.length < parts.length) shown.push(`${parts.length - shown.length} more`)
-  const text = shown.length === 0 ? headline : `${headline} [${shown.join('; ')}]`
   const { cause } = value
+  const isCut = headline.length > headlineLengthMax && (cause !== undefined || parts.length > 0)
+  const start = isCut ? `${headline.slice(0, headlineLengthMax)}…` : headline
+  const text = shown.length === 0 ? start : `${start} [${shown.join('; ')}]`
   if (cause === undefined || seen.has(cause) || seen.size >= errorsMax) return text
   const reason = describe(cause, seen)
   // Many wrappers already quote the message of their cause.

@@ -103,6 +103,7 @@ describe('a failed job', () => {
   })
 
   it('describes aggregate errors, cyclic causes and values that are not errors', () => {
+    assert.match(textOfError(new Error('x'.repeat(5000), { cause: 'why' })).slice(0, 1000), /caused by why$/)
     const cyclic = new Error('a')
     cyclic.cause = new Error('b', { cause: cyclic })
     assert.deepEqual([new AggregateError([new Error('a'), 'b']), cyclic, { status: 503 }].map(textOfError), [
