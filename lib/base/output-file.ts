@@ -3,7 +3,7 @@
  * link, pipe or device at the destination is never replaced.
  */
 import { randomBytes } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
+import { createReadStream, createWriteStream, rmSync } from 'node:fs'
 import { type FileHandle, lstat, open, readlink, realpath, rm } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -17,6 +17,29 @@ type Fill<T> = (handle: FileHandle, path: string) => Promise<T>
 
 /** The maximum number of symbolic links to follow, as on Linux. */
 const linksMax = 40
+
+/** The temporary paths in use. `process.exit()` skips `finally` blocks, so an exit listener removes them. */
+const temporaryPaths = new Set<string>()
+
+function removeTemporaryPaths(): void {
+  for (const path of temporaryPaths) {
+    try {
+      rmSync(path, { recursive: true, force: true })
+    } catch {
+      // The process is exiting, so a failure cannot be handled.
+    }
+  }
+}
+
+/** Removes `path` if the process exits before the returned function is called. */
+function removeOnExit(path: string): () => void {
+  if (temporaryPaths.size === 0) process.on('exit', removeTemporaryPaths)
+  temporaryPaths.add(path)
+  return () => {
+    temporaryPaths.delete(path)
+    if (temporaryPaths.size === 0) process.off('exit', removeTemporaryPaths)
+  }
+}
 
 /**
  * Writes the output of `fill` to `file`. A regular file is replaced atomically, following symbolic links, and is
@@ -36,10 +59,11 @@ export async function writeOutputFile<T>(file: string, fill: Fill<T>, signal?: A
 /** Calls `use` with an unused path in a private directory, which is removed afterwards. */
 export async function withTemporaryFile<T>(use: (path: string) => Promise<T>): Promise<T> {
   const directory = await scratchDirectory()
+  const cancelRemoval = removeOnExit(directory)
   try {
     return await use(join(directory, 'output'))
   } finally {
-    await rm(directory, { recursive: true, force: true })
+    await rm(directory, { recursive: true, force: true }).finally(cancelRemoval)
   }
 }
 
@@ -69,6 +93,7 @@ async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal |
   // The name is random, because a killed process leaves its file behind, and every run in a container has the same pid.
   const temporary = join(dirname(file), `.${basename(file)}.${randomBytes(6).toString('hex')}.part`)
   const handle = await open(temporary, 'wx', 0o600)
+  const cancelRemoval = removeOnExit(temporary)
   try {
     const result = await fill(handle, temporary)
     await handle.sync()
@@ -81,5 +106,7 @@ async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal |
     await handle.close().catch(() => {})
     await removeFile(temporary).catch(() => {})
     throw error
+  } finally {
+    cancelRemoval()
   }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { promises, readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { existsSync, promises, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname } from 'node:path'
 import { withTemporaryFile, writeOutputFile } from '../../../lib/base/output-file.ts'
@@ -16,6 +17,17 @@ describe('an output file', () => {
     writeFileSync(await write(await load(1), 'first'), 'left behind')
     await write(await load(2), 'second')
     assert.equal(readFileSync(folder.at('backup'), 'utf8'), 'second')
+  })
+
+  it('leaves no temporary files if the process exits while writing', () => {
+    using folder = new TempFolder()
+    const program = `
+      import { withTemporaryFile, writeOutputFile } from './lib/base/output-file.ts'
+      await withTemporaryFile((path) =>
+        writeOutputFile(process.argv[1], () => new Promise(() => process.stdout.write(path, () => process.exit()))))`
+    const args = ['--import=tsx', '--input-type=module', '--eval', program, folder.at('backup')]
+    const staged = execFileSync(process.execPath, args, { encoding: 'utf8' })
+    assert.deepEqual([existsSync(dirname(staged)), readdirSync(folder.path)], [false, []])
   })
 
   it('is staged in another directory if the temporary directory is read-only', async () => {
