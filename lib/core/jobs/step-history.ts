@@ -3,8 +3,10 @@
  *
  *     <queue>/steps/<id>@<key>               the history; its version counts the events that were sent to the job
  *     <queue>/steps/<id>@<key>/<position>    an entry, named after the number of nodes that precede it
- *     <queue>/steps/<id>@<key>/@<name>       marks an event name as used, so that only the first event counts
+ *     <queue>/steps/<id>@<key>/@<name>       holds the deadline for an event, or is empty once the name is used
  *     <queue>/steps/<id>@<key>/+<name>       tracks a child job (step-children.ts)
+ *
+ * Only a note on a step's attempts is ever overwritten, so that retries do not fill the history.
  *
  * The history is stored outside the job's node, because clients of release 0.2.0 cannot cancel a job whose node has
  * extra children. Its name includes the job's key, so a retried job keeps its history, while a replaced job gets a new
@@ -18,8 +20,9 @@ import type { JobCommandOutcome } from '../tree/decisions.ts'
 import { pathLengthMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
+import { hasLevel5Worker, isAboveLevel5 } from './level-5.ts'
 import type { QueueNodes } from './queue-nodes.ts'
-import { recordIn, runIn, toBytes, withValueOf } from './records.ts'
+import { hasPrefix, recordIn, runIn, toBytes, withValueOf } from './records.ts'
 import { indefiniteMs, type RunRecord, suspensionIn } from './run-record.ts'
 import {
   eventBytesMax,
@@ -30,6 +33,14 @@ import {
   keyIn,
   stepNameMax,
 } from './step-records.ts'
+
+const lineEnd = 10
+
+/** Resets the failure count of a job that has made progress. */
+export function resetFailures(item: Folder): void {
+  const run = { ...runIn(item.child('run')?.data), failures: 0, error: undefined, errors: undefined }
+  item.write('run', toBytes(run satisfies RunRecord))
+}
 
 /** A handle on the history of one job during one log entry. The history's node is created by the first append. */
 export class StepHistory {
@@ -105,15 +116,28 @@ export class StepHistory {
   /** Appends an entry from the worker that runs the job, and returns whether the entry was accepted. */
   record(item: Folder, data: Uint8Array): boolean {
     const record = recordIn(data)
-    const { kind, name, resets } = record
-    if (!isStepName(name) || !this.hasRoom(data.length)) return false
-    const clockMs = this.#queue.context.stamp.clockMs
-    const entry = kind === 'wait' ? withValueOf(undefined, { ...record, clockMs }) : data
+    const { kind, name, resets, note, of, ms, isSleep } = record
+    if (!isStepName(name)) return false
+    const { context } = this.#queue
+    const { clockMs } = context.stamp
+    const isNote = note !== undefined && isAboveLevel5(context)
+    const entry = kind === 'wait' || isNote ? withValueOf(undefined, { ...record, clockMs }) : data
+    if (isNote && of !== undefined) return this.#overwriteNote(of, entry)
+    if (!this.hasRoom(data.length)) return false
     if (!(kind === 'event' ? this.#appendEvent(name, entry) : this.append(entry))) return false
-    if (resets === true) {
-      const run = { ...runIn(item.child('run')?.data), failures: 0, error: undefined, errors: undefined }
-      item.write('run', toBytes(run satisfies RunRecord))
-    }
+    const hasDeadline = kind === 'wait' && typeof ms === 'number' && isSleep !== true && isAboveLevel5(context)
+    if (hasDeadline && this.marker(`@${name}`) === undefined)
+      this.ensure().put(`@${name}`, toBytes({ dueAt: clockMs + ms }))
+    if (resets === true) resetFailures(item)
+    return true
+  }
+
+  #overwriteNote(position: unknown, entry: Uint8Array): boolean {
+    if (typeof position !== 'number') return false
+    const node = this.marker(`${position}`)
+    if (node === undefined || recordIn(node.data)['note'] === undefined) return false
+    if (this.#queue.exceedsQuota(0, entry.length - node.dataLength, this.path)) return false
+    this.ensure().write(`${position}`, entry)
     return true
   }
 
@@ -121,19 +145,56 @@ export class StepHistory {
   send(data: Uint8Array): JobCommandOutcome {
     const { name, hasValue } = recordIn(data)
     if (!isStepName(name) || data.length > eventBytesMax + 2 * stepNameMax) return 'tooLarge'
-    if (this.marker(`@${name}`) !== undefined) return 'exists'
+    const { context } = this.#queue
+    // A late event is rejected even if no worker has recorded the timeout yet.
+    if (context.stamp.clockMs >= this.#acceptsUntil(name)) return 'exists'
     if ((this.#folder?.node.version ?? 0) >= eventsMax) return 'full'
     if (!this.hasRoom(data.length)) return 'quota'
-    if (!this.#appendEvent(name, withValueOf(data, { kind: 'event', name, hasValue }))) return 'denied'
-    this.#queue.ensure('steps').write(this.#name, this.data?.slice())
+    const isEmpty = hasValue !== true || data.indexOf(lineEnd) === data.length - 1
+    const isBare = (isEmpty && isAboveLevel5(context) && !hasLevel5Worker(this.#queue)) || undefined
+    if (!this.#addEvent(name, withValueOf(data, { kind: 'event', name, hasValue, isBare }))) return 'denied'
     this.wake(false)
     return 'applied'
   }
 
-  #appendEvent(name: string, data: Uint8Array): boolean {
-    if (this.marker(`@${name}`) !== undefined || !this.append(data)) return false
-    this.ensure().put(`@${name}`, undefined)
+  /** Appends an event's entry that was read from another history. */
+  addEvent(entry: Uint8Array): void {
+    const { name } = recordIn(entry)
+    if (isStepName(name)) this.#addEvent(name, entry)
+  }
+
+  /** Returns copies of the entries that `send` has appended, oldest first, if the session may read them. */
+  readEvents(isWanted: (position: number) => boolean): Uint8Array[] {
+    const events: Uint8Array[] = []
+    const count = Math.min(this.#folder?.node.version ?? 0, eventsMax)
+    for (let position = 0; position < this.position && events.length < count; position += 1) {
+      const node = isWanted(position) ? this.marker(`${position}`) : undefined
+      if (node?.data === undefined || !hasPrefix(node.data, '{"kind":"event"')) continue
+      if (recordIn(node.data)['isTimeout'] !== true && this.#queue.access.may('r', node)) events.push(node.data.slice())
+    }
+    return events
+  }
+
+  /** Appends an event that was sent to the job, and counts it. */
+  #addEvent(name: string, entry: Uint8Array): boolean {
+    if (!this.#appendEvent(name, entry)) return false
+    this.#queue.ensure('steps').write(this.#name, this.data?.slice())
     return true
+  }
+
+  /** Appends an event or a timeout, unless the name is used. */
+  #appendEvent(name: string, data: Uint8Array): boolean {
+    if (this.#acceptsUntil(name) === Number.NEGATIVE_INFINITY || !this.append(data)) return false
+    this.ensure().write(`@${name}`, undefined)
+    return true
+  }
+
+  /** The time until which an event with this name is accepted, on the log's clock. `-Infinity` if the name is used. */
+  #acceptsUntil(name: string): number {
+    const marker = this.marker(`@${name}`)
+    if (marker === undefined) return Number.POSITIVE_INFINITY
+    const { dueAt } = recordIn(marker.data)
+    return typeof dueAt === 'number' && isAboveLevel5(this.#queue.context) ? dueAt : Number.NEGATIVE_INFINITY
   }
 
   /**

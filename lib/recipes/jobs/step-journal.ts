@@ -1,7 +1,7 @@
 /** Reads a job's step history (core/jobs/step-history.ts), for a run and for `job.steps()`. */
 import { isMissingNode } from '../../api/results.ts'
-import { historyNameOf, type StepRecord, stepNameMax } from '../../core/jobs/step-records.ts'
-import type { RecipeSession } from '../common/context.ts'
+import { historyNameOf, positionsIn, type StepRecord, stepNameMax } from '../../core/jobs/step-records.ts'
+import type { NodeContent, RecipeSession } from '../common/context.ts'
 import { childCount, readAll } from '../common/parents.ts'
 import { below, decodedName, encodedName } from '../common/paths.ts'
 import { type JobsPaths, splitRecord } from './jobs-tree.ts'
@@ -15,7 +15,7 @@ export interface StepStatus {
    * `child` for `run.child`.
    */
   readonly kind: 'step' | 'sleep' | 'event' | 'child'
-  /** The step's state. A `run.step` call is listed only once its outcome has been recorded. */
+  /** The step's state. A `run.step` call is listed once it has an outcome, or as `waiting` after a failed attempt. */
   readonly state: 'waiting' | 'done' | 'timedOut' | 'failed'
   /** When the step entered its state, in Unix milliseconds. */
   readonly at: number
@@ -36,6 +36,8 @@ export interface StepEntry extends StepRecord {
   readonly value: Uint8Array | undefined
   isVoid?: boolean | undefined
 }
+
+export const idOf = ({ kind, name }: Pick<StepRecord, 'kind' | 'name'>): string => `${kind}:${name}`
 
 /** Validates the name of a step or event, and returns its percent-encoded form. */
 export function encodeStepName(name: string): string {
@@ -59,13 +61,53 @@ export class StepJournal {
   readonly entries: StepEntry[] = []
   /** The position of the first entry that has not been read. */
   position = 0
+  /** Whether the history is known to have entries that have not been read. */
+  isStale = false
+  /**
+   * The first entry for each id. Failures from before a manual `retry()` are excluded, so that those steps run again.
+   */
+  readonly #byId = new Map<string, StepEntry>()
 
   constructor(path: string) {
     this.path = path
   }
 
+  get nextPath(): string {
+    return below(this.path, `${this.position}`)
+  }
+
+  /** Whether a run has recorded anything. A job without steps can still have received events. */
+  get hasCalls(): boolean {
+    return this.entries.some(({ kind }) => kind !== 'event' && kind !== 'retry')
+  }
+
+  find(id: string): StepEntry | undefined {
+    return this.#byId.get(id)
+  }
+
+  /** Returns the latest note of each unfinished step of the job with this czxid, and the positions of all other notes. */
+  findNotes(czxid: bigint): { readonly current: readonly StepEntry[]; readonly obsolete: number[] } {
+    const notes = this.entries.filter(({ note }) => note !== undefined)
+    const current = new Map<string, StepEntry>()
+    for (const entry of notes)
+      if (entry.note?.job === `${czxid}` && !this.#byId.has(idOf({ kind: 'step', name: entry.name })))
+        current.set(entry.name, entry)
+    const obsolete = notes.filter((entry) => current.get(entry.name) !== entry).map(({ position }) => position)
+    return { current: [...current.values()], obsolete }
+  }
+
   /** Reads the entries that were appended since the last call. */
   async read(session: RecipeSession, signal?: AbortSignal): Promise<void> {
+    this.isStale = false
+    try {
+      await this.#read(session, signal)
+    } catch (error) {
+      this.isStale = true
+      throw error
+    }
+  }
+
+  async #read(session: RecipeSession, signal: AbortSignal | undefined): Promise<void> {
     const [start, end] = [this.position, await childCount(session, this.path, signal)]
     const names = Array.from({ length: Math.max(0, end - start) }, (_, index) => `${start + index}`)
     const results = await readAll(session, this.path, names, 'getData', signal)
@@ -76,7 +118,7 @@ export class StepJournal {
     for (const [index, result] of results.entries()) {
       if (result.type !== 'getData') continue
       const { record, value } = splitRecord(result.data)
-      this.#take({ ...(record as unknown as StepRecord), position: start + index, at: result.stat.ctime, value })
+      this.#take({ ...(record as unknown as StepRecord), position: start + index, at: result.stat.mtime, value })
     }
     this.position = Math.max(start, end)
   }
@@ -89,14 +131,52 @@ export class StepJournal {
 
   #take(entry: StepEntry): void {
     const { kind, of = 0, position, at } = entry
-    if (kind === 'retry') {
-      for (const earlier of this.entries)
-        if (earlier.position >= of && earlier.error !== undefined) earlier.isVoid = true
-    } else if (kind === 'commit') {
+    if (kind === 'retry') this.#voidFailures(of, new Set(positionsIn(entry.also)))
+    else if (kind === 'commit') {
       const staged = this.entries.findLast((earlier) => earlier.position === of)
-      if (staged !== undefined) this.entries.push({ ...staged, kind: 'step', position, at })
-    } else this.entries.push(entry)
+      if (staged !== undefined) this.#take({ ...staged, kind: 'step', position, at })
+    } else {
+      this.entries.push(entry)
+      this.#index(entry)
+    }
   }
+
+  #index(entry: StepEntry): void {
+    const { kind, name, isVoid } = entry
+    if (isVoid === true && kind === 'result') this.#byId.delete(idOf({ kind: 'child', name }))
+    if (isVoid !== true && kind !== 'staged' && !this.#byId.has(idOf(entry))) this.#byId.set(idOf(entry), entry)
+  }
+
+  /** A step that failed because of an inner step runs again together with that step. */
+  #voidFailures(from: number, listed: Set<number>): void {
+    const failures = this.entries.filter(({ error }) => error !== undefined)
+    for (const { position, of } of failures)
+      if (position >= from || (of !== undefined && listed.has(of))) listed.add(position)
+    for (const entry of failures.reverse()) {
+      if (!listed.has(entry.position)) continue
+      entry.isVoid = true
+      if (entry.of !== undefined) listed.add(entry.of)
+    }
+    this.#byId.clear()
+    for (const entry of this.entries) this.#index(entry)
+  }
+}
+
+/** Returns the position of the last failure of a dead letter's step. `step` is the encoded name. */
+export async function findFailure(
+  session: RecipeSession,
+  paths: JobsPaths,
+  job: string,
+  deadLetter: NodeContent,
+  step: string,
+  signal?: AbortSignal,
+): Promise<number | undefined> {
+  const path = historyPathOf(paths, job, splitRecord(deadLetter.data).record['key'])
+  if (path === undefined) return undefined
+  const journal = new StepJournal(path)
+  await journal.read(session, signal)
+  const last = journal.entries.findLast(({ kind, name }) => name === step && (kind === 'step' || kind === 'result'))
+  return last?.error === undefined ? undefined : last.position
 }
 
 /** Lists the steps of a job or dead letter in the order in which they first appear in its history. */
@@ -104,7 +184,7 @@ export async function readSteps(
   session: RecipeSession,
   paths: JobsPaths,
   job: string,
-  { item, failed }: Partial<Record<'item' | 'failed', { readonly data: Uint8Array | undefined }>>,
+  { item, failed }: Partial<Record<'item' | 'failed', NodeContent>>,
   signal?: AbortSignal,
 ): Promise<readonly StepStatus[]> {
   const path = historyPathOf(paths, job, splitRecord((item ?? failed)?.data).record['key'])
@@ -126,6 +206,11 @@ export async function readSteps(
     if (isVoid === true && item !== undefined) steps.delete(id)
     else
       steps.set(id, { name: decodedName(name), kind, state, at, until: ms === undefined ? undefined : at + ms, error })
+  }
+  for (const { name, at, ms, note } of item === undefined ? [] : journal.findNotes(item.stat.czxid).current) {
+    const [error, until] = [note?.error, ms === undefined ? undefined : at + ms]
+    if (error !== undefined)
+      steps.set(`step:${name}`, { name: decodedName(name), kind: 'step', state: 'waiting', at, until, error })
   }
   return [...steps.values()]
 }

@@ -1,592 +1,609 @@
 /**
- * Runs the steps of one attempt at a job. Every attempt calls the job function from its beginning, and a step with a
- * recorded outcome returns that outcome instead of running again.
+ * Runs the steps of one run of a job. Every run calls the job function from its beginning, and a call with a recorded
+ * outcome receives that outcome instead of starting. The function receives an outcome only after it has been recorded.
+ * When a run cannot continue, its calls stay pending, so the function cannot catch a suspension.
  *
- * The function receives an outcome only after it has been recorded. Outcomes are delivered one at a time in history
- * order, with all microtasks run in between, so `Promise.race` has the same winner in every attempt. When an attempt
- * cannot continue, the promises of its steps stay pending, so the function cannot catch a suspension.
+ * | State | Meaning | Next |
+ * | --- | --- | --- |
+ * | `running` | the function is active | any state |
+ * | `suspending` | a suspension is in flight | `ended`, or the previous state if the history has grown |
+ * | `finishing` | the function has settled; steps that it never awaited are completed | `suspending`, `stopping`, `ended` |
+ * | `stopping` | the run has failed, timed out or lost its job; executing steps are aborted | `ended` |
+ * | `ended` | | |
+ *
+ * The rules, and where each is implemented:
+ *
+ * 1. A job makes progress, fails with a message, or waits for something that `status()` names: `#rest`.
+ * 2. No step starts unless its result can be recorded: `#startDue`.
+ * 3. Attempts belong to a step. A throw, a timeout and a crash all count, and the function can catch the last
+ *    failure: step-tasks.ts and step-attempts.ts.
+ * 4. An event is never confused with a timeout, and an accepted event is never dropped: step-calls.ts,
+ *    step-handover.ts and the state machine's `StepHistory.send`.
+ * 5. Replaying a recorded call cannot fail because its arguments have changed: `step`, `wait` and `child` evaluate
+ *    their arguments only if the call is not recorded.
  */
-import { textOfError, warnOf } from '../../api/emit.ts'
-import { decodeForeign, encodeValue, type ValueCodec } from '../../api/values.ts'
-import type { MultiOperation } from '../../api/znodes.ts'
+import { warnOf } from '../../api/emit.ts'
+import type { ValueCodec } from '../../api/values.ts'
+import { queueMicrotask } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
-import { waitsForMax } from '../../core/jobs/run-record.ts'
-import { type ChildRequest, historyNodesMax, type StepRecord, stepErrorMax } from '../../core/jobs/step-records.ts'
-import {
-  hasCode,
-  isAlive,
-  isOutage,
-  type RecipeContext,
-  type RecipeSession,
-  stopWatching,
-  toJson,
-} from '../common/context.ts'
-import { absolutePath, below, decodedName, nameOf } from '../common/paths.ts'
+import { type Suspension, waitsForMax } from '../../core/jobs/run-record.ts'
+import { type Handover, historyNodesMax, type StepRecord } from '../../core/jobs/step-records.ts'
+import { isAlive, isOutage, stopWatching } from '../common/context.ts'
+import { decodedName, nameOf } from '../common/paths.ts'
 import { backOff } from '../common/waiting.ts'
+import { lostError } from '../locks/held.ts'
 import { throwIfRejected } from './job-commands.ts'
-import type { EndOutcome } from './job-writes.ts'
-import { valueBytesMax, withRecord } from './jobs-tree.ts'
-import { encodeStepName, type StepEntry, StepJournal } from './step-journal.ts'
+import { StepAttempts } from './step-attempts.ts'
+import { type Call, type RetryPoint, StepCalls } from './step-calls.ts'
+import { labelOf } from './step-errors.ts'
+import type { Step } from './step-execution.ts'
+import { registerRun } from './step-handover.ts'
+import type { ChildJob, Ending, Settlement, StepHost } from './step-host.ts'
+import { encodeStepName, idOf, type StepJournal } from './step-journal.ts'
+import { lingerMs, StepSlot } from './step-slot.ts'
+import { StepTasks, type Task } from './step-tasks.ts'
+import { StepWaits, type Wait } from './step-waits.ts'
+import { historyFullError, StepWriter } from './step-writer.ts'
 
-/** The argument of a step's function. */
-export interface Step {
-  /** An idempotency key for external services. It is the same in every execution of this step of this job. */
-  readonly key: string
-  /**
-   * Adds `multi` operations to the transaction that records the step, so that they are applied exactly once. If an
-   * operation is rejected, the step fails. Call this before the step's function returns.
-   */
-  write(...operations: MultiOperation<unknown>[]): void
+export type { ChildJob, Step }
+
+/** How a job is put back after a step's failure. Such a failure never exhausts the job's own attempts. */
+export interface StepRetry {
+  readonly failures: number
+  /** The number of the step's failures before this one. */
+  readonly earlierFailures: number
+  readonly pauseMs: number
+  /** Set if an event or a child job may end the pause. `position` is the length of the history that the run has seen. */
+  readonly suspended: Suspension | undefined
+  readonly position: number
 }
 
-/**
- * A child job that is ready to be submitted. `submit` sends it to the state machine and resolves with a status code.
- */
-export interface ChildJob {
-  readonly context: RecipeContext
-  readonly root: string
-  submit(parent: ChildRequest): Promise<string>
-}
+/** A call that is waiting to start. */
+type Start = Task | { readonly call: Call; readonly nodes: number; readonly begin: () => void }
 
-/**
- * How an attempt ended: the job function returned or threw, the job was suspended, or the worker lost the job's
- * assignment.
- */
-export type Ending = { readonly value: unknown } | { readonly error: unknown } | 'suspended' | 'lost'
-
-/** The state and callbacks that the step runner needs from the current job attempt. */
-export interface StepHost {
-  readonly context: RecipeContext
-  readonly session: RecipeSession
-  /** The path of the queue's root node. */
-  readonly root: string
-  /** The id of the worker that runs the job. */
-  readonly worker: string
-  readonly run: { readonly key: string; readonly held: boolean; readonly absolute: string; readonly token: bigint }
-  /** The path of the job's node. */
-  readonly job: string
-  /** The data version of the job's node. */
-  readonly version: number
-  /** The path of the job's history. */
-  readonly history: string
-  /**
-   * When the job was assigned, in milliseconds on the replicated log's clock. Undefined if the job had no step history
-   * then.
-   */
-  readonly assignedAt: number | undefined
-  /** The number of failed attempts since the last recorded step. */
-  failures(): number
-  resetFailures(): void
-  /**
-   * Whether the job function has observed that the attempt was aborted. A step may then have returned early, so its
-   * result must not be recorded.
-   */
-  wasInterrupted(): boolean
-  /** Whether a step that has just thrown has no attempts left. */
-  isLastAttempt(attempts: number | undefined): boolean
-  /** Sends a history entry or a suspension to the state machine. `position` is the expected length of the history. */
-  report(outcome: 'record' | 'suspend', data: Uint8Array, position: number): Promise<EndOutcome>
-  stop(): void
-  onEnd(ending: Ending): void
-}
-
-/** A step history entry that is waiting to be written. */
-interface Unwritten {
-  readonly record: StepRecord
-  readonly value?: Uint8Array | undefined
-  /** The operations of `step.write`, and the callback for an operation that is rejected. */
-  readonly transaction?: { readonly operations: readonly MultiOperation[]; readonly fail: (error: unknown) => void }
-  stagedAt?: number
-}
-
-/**
- * A pending sleep, event wait or child job. `start` is the id of the history entry that records its start, and
- * `timeout` is the entry to append when its deadline passes.
- */
-interface Wait {
-  readonly name: string
-  readonly start: string
-  timeout?: StepRecord | undefined
-}
-
-/**
- * The maximum number of unfinished child jobs for which a suspended parent job is resumed after every child. Above this
- * limit, child results are batched and the parent is resumed once per batch.
- */
-const unbatchedChildrenMax = 16
-/**
- * The delay for batching child job results before the parent job is resumed, as a fraction of the age of the oldest
- * unfinished child. The parent replays its steps each time it resumes. Because the delay grows with the children's
- * running time, the number of replays grows only logarithmically.
- */
-const batchFraction = 0.25
-const readableByAll = [{ scheme: 'world', id: 'anyone', permissions: 'r' }]
-
-const idOf = ({ kind, name }: Pick<StepRecord, 'kind' | 'name'>): string => `${kind}:${name}`
-const failureOf = (name: string, error: unknown): Unwritten => ({
-  record: { kind: 'step', name, error: textOfError(error).slice(0, stepErrorMax) },
-})
+/** How long an aborted step may take to settle. It is shorter than the time that the worker gives the whole run. */
+const settleMs = 20_000
+/** How long a step may wait for a child of its own queue while other jobs need its slot. */
+const deadlockMs = 5000
+const infinite = Number.POSITIVE_INFINITY
 
 export class StepRunner {
+  /** Set if the run ends because of a step's failure. */
+  retry: StepRetry | undefined
   readonly #host: StepHost
   readonly #journal: StepJournal
-  /**
-   * The step history, keyed by `<kind>:<name>`. If several entries have the same key, the first is used. Failures from
-   * before a manual `retry()` are excluded, so that those steps run again.
-   */
-  readonly #entries = new Map<string, StepEntry>()
-  /**
-   * Two cursors into the step history: the number of entries indexed so far, and the number delivered to the job
-   * function.
-   */
-  #indexed = 0
-  #delivered = 0
-  /** Outcomes that were recorded before the function asked for them, such as early events. */
-  readonly #early: StepEntry[] = []
-  readonly #names = new Set<string>()
-  /**
-   * Resolvers for the job function's pending step promises, keyed by the id of the history entry that each promise
-   * awaits.
-   */
-  readonly #calls = new Map<string, (entry: StepEntry) => void>()
-  readonly #waits = new Map<string, Wait>()
-  #unwritten: Unwritten[] = []
-  #running = 0
-  /**
-   * The latest reading of the replicated log's clock, and the local time at which it was observed. Earlier readings are
-   * not used, because the log's clock can fall behind during a failover.
-   */
-  #observed = { clockMs: Number.NEGATIVE_INFINITY, at: 0 }
-  /**
-   * The history position of the earliest unhandled step failure. A failure counts as handled once the job function
-   * starts another step.
-   */
-  #unhandledAt: number | undefined
+  readonly #calls: StepCalls
+  readonly #writer: StepWriter
+  readonly #attempts: StepAttempts
+  readonly #tasks: StepTasks
+  readonly #waits: StepWaits
+  readonly #slot: StepSlot
+  #state: 'running' | 'suspending' | 'finishing' | 'stopping' | 'ended' = 'running'
+  #settlement: Settlement | undefined
+  /** The ending that overrides the function's own. */
   #ending: Ending | undefined
-  /** The error that fails this attempt. It is not thrown into the job function, so the function cannot catch it. */
-  #failure: { readonly error: unknown } | undefined
-  #isStale: boolean
+  /** The names in use. A nested call may be repeated by a later execution of its step. */
+  readonly #names = new Map<string, { readonly promise: Promise<unknown>; readonly restarts: number }>()
+  #due: Start[] = []
+  readonly #nested = new Set<Call>()
+  /** Whether the current microtasks continue the job function itself, and not the function of a step. */
+  #isOuterTurn = false
+  /** The number of reports and replacements in flight. Nothing is delivered meanwhile. */
+  #holds = 0
+  #replacements = 0
+  #submissions = 0
+  #isStopped = false
+  /** The position at which this run started. */
+  readonly #firstPosition: number
+  /** When an outcome was last delivered, and when aborted steps are abandoned, on the local clock. */
+  #activeAt: number
+  #abandonAt = infinite
   #isChanged = false
-  #isSuspended = false
   #onChange = (): void => {}
-  readonly #loaded: Promise<void>
 
-  constructor(host: StepHost) {
+  constructor(host: StepHost, journal: StepJournal) {
+    const { clock } = host.context
     this.#host = host
-    this.#journal = new StepJournal(host.history)
-    this.#isStale = host.assignedAt !== undefined
-    this.#observeClock(host.assignedAt)
-    this.#loaded = new Promise((resolve) => void this.#drive(resolve))
+    this.#journal = journal
+    this.#firstPosition = journal.position
+    this.#activeAt = clock.now()
+    this.#calls = new StepCalls(journal, this.#wake)
+    this.#writer = new StepWriter(host, journal)
+    this.#attempts = new StepAttempts(host, journal, this.#writer)
+    const listener = { onDue: (task: Task) => this.#enqueue(task), onChange: this.#wake }
+    this.#tasks = new StepTasks(host, this.#calls, this.#attempts, this.#writer, listener)
+    this.#waits = new StepWaits(clock, journal, host.assignedAt)
+    this.#slot = new StepSlot(host)
+    void this.#drive()
+  }
+
+  get retryPoint(): RetryPoint {
+    return this.#calls.retryPoint
+  }
+
+  step(text: string, fn: (step: Step) => unknown, readAttempts: () => number | undefined): Promise<unknown> {
+    const name = encodeStepName(text)
+    const id = idOf({ kind: 'step', name })
+    const attempts = this.#journal.find(id) === undefined ? readAttempts() : undefined
+    return this.#call(id, name, this.#host.context.codec, (call) =>
+      this.#tasks.add({ call, fn, attempts }, this.#waits.now),
+    )
+  }
+
+  /** Starts a sleep, or a wait for an event with an optional timeout. */
+  wait(text: string, isSleep: boolean, readMs: () => number | undefined): Promise<unknown> {
+    const name = encodeStepName(text)
+    const timeout: StepRecord = isSleep ? { kind: 'step', name, isSleep } : { kind: 'event', name, isTimeout: true }
+    const [id, start] = [idOf(timeout), idOf({ kind: 'wait', name })]
+    const isRecorded = (this.#journal.find(start) ?? this.#journal.find(id)) !== undefined
+    const record = { kind: 'wait', name, ms: isRecorded ? 0 : readMs(), isSleep: isSleep || undefined } as const
+    this.#slot.noteWaitStarted()
+    return this.#call(id, name, this.#host.context.codec, (call) =>
+      this.#addWait({ call, start, timeout }, isSleep ? 2 : 3, () => this.#writer.add({ record })),
+    )
+  }
+
+  child(text: string, queue: Omit<ChildJob, 'submit'>, prepare: () => ChildJob): Promise<unknown> {
+    const { session, root, run } = this.#host
+    const name = encodeStepName(text)
+    const start = idOf({ kind: 'child', name })
+    const child = this.#journal.find(start) === undefined ? prepare() : undefined
+    if (child !== undefined && child.context.session.id !== session.id && !this.#isStopped && run.held)
+      throw new TypeError('the queue of a child job must come from the same client as the queue of its parent')
+    this.#slot.noteWaitStarted()
+    return this.#call(idOf({ kind: 'result', name }), name, queue.context.codec, (call) =>
+      this.#addWait(
+        { call, start, needsSlot: queue.root === root },
+        3,
+        () => void this.#submit(name, child as ChildJob),
+      ),
+    )
   }
 
   /**
-   * The position in the step history from which a manual `retry()` reruns failed steps. It is stored with the dead
-   * letter if this attempt fails the job permanently.
+   * Treats a progress report as part of the function's turn. The job is not suspended meanwhile, and no outcome is
+   * delivered, because the order of the function's calls would then depend on how long the report takes.
    */
-  get retryFrom(): number {
-    return this.#unhandledAt ?? this.#journal.position
+  includeReport(report: Promise<unknown>): void {
+    if (this.#isInsideStep) return
+    this.#holds += 1
+    const release = (): void => {
+      this.#holds -= 1
+      this.#beginOuterTurn()
+      this.#wake()
+    }
+    report.then(release, release)
   }
 
-  readonly wake = (): void => {
+  /** Records that the job function has returned or thrown. */
+  settle(settlement: Settlement): void {
+    if (this.#state === 'ended') this.#warnIfSuspended('returned')
+    this.#settlement = settlement
+    this.#wake()
+  }
+
+  /** Records that the run's signal has aborted. */
+  readonly onStopped = (): void => {
+    this.#isStopped = true
+    this.#stop(undefined)
+  }
+
+  onAssignment(data: Uint8Array | undefined): void {
+    this.#slot.onAssignment(data)
+    this.#wake()
+  }
+
+  beginReplacement(): Handover {
+    if (!this.#isInsideStep) this.#calls.noteReaction()
+    this.#holds += 1
+    this.#replacements += 1
+    return { key: this.#host.run.key, read: this.#calls.readEvents }
+  }
+
+  endReplacement(isReplaced: boolean): void {
+    this.#holds -= 1
+    this.#replacements -= 1
+    if (isReplaced && this.#state !== 'ended') {
+      // Executing steps are not aborted, because one of them has usually submitted the replacement.
+      this.#state = 'stopping'
+      this.#ending ??= 'lost'
+    }
+    this.#wake()
+  }
+
+  readonly #wake = (): void => {
     this.#isChanged = true
     this.#onChange()
   }
 
   readonly #onAppended = (): void => {
-    this.#isStale = true
-    this.wake()
+    this.#journal.isStale = true
+    this.#wake()
   }
 
   /**
-   * Records that the job function has returned or thrown. The attempt ends only after any steps that are still running
-   * have finished and their outcomes have been stored.
+   * Whether the caller seems to be a step's function. This is inferred from timing, because `AsyncLocalStorage` would
+   * slow down every promise in the process. Code that has awaited something other than a call, while a parallel step
+   * is executing, is also taken to be inside that step.
    */
-  end(ending: Ending): void {
-    this.#warnIfSuspended('returned')
-    this.#ending = ending
-    this.wake()
+  get #isInsideStep(): boolean {
+    return this.#tasks.executing.size > 0 && !this.#isOuterTurn
   }
 
-  step(text: string, fn: (step: Step) => unknown, attempts: number | undefined): Promise<unknown> {
-    const { context, run } = this.#host
-    const name = encodeStepName(text)
-    const fail = (error: unknown): void => {
-      if (run.held && this.#host.isLastAttempt(attempts)) this.#unwritten.push(failureOf(name, error))
-      else if (this.#ending === undefined) this.#failure ??= { error }
+  #beginOuterTurn(): void {
+    if (this.#tasks.executing.size === 0) return
+    this.#isOuterTurn = true
+    this.#host.context.clock.afterMicrotasks(() => {
+      this.#isOuterTurn = false
+    })
+  }
+
+  /** Registers a call and returns its promise. Calls `begin` only if the call has no recorded outcome. */
+  #call(id: string, name: string, codec: ValueCodec<unknown>, begin: (call: Call) => void): Promise<unknown> {
+    const { restarts, executing } = this.#tasks
+    const earlier = this.#names.get(name)
+    if (earlier !== undefined && (earlier.restarts === restarts || executing.size === 0))
+      throw new TypeError(
+        `the step name ${labelOf(name)} is used twice in this job. In a loop, add the index to the name`,
+      )
+    const call = this.#calls.create(id, name, codec, this.#isInsideStep)
+    this.#names.set(name, { promise: earlier?.promise ?? call.promise, restarts })
+    if (earlier !== undefined) return earlier.promise
+    if (this.#state === 'ended') this.#warnIfSuspended(`started the step ${labelOf(name)}`)
+    else if (this.#settlement === undefined || call.isNested) {
+      this.#calls.add(call)
+      if (call.isNested) this.#nested.add(call)
+      if (this.#journal.find(id) === undefined) begin(call)
+      this.#wake()
     }
-    return this.#call('step', name, context.codec, async () => {
-      const operations: MultiOperation[] = []
-      let hasReturned = false
-      const write = (...added: MultiOperation<unknown>[]): void => {
-        if (hasReturned) throw new TypeError(`step.write() was called after the step ${JSON.stringify(text)} returned`)
-        for (const operation of added) {
-          const data = 'data' in operation ? { data: encodeValue(context.codec, operation.data) } : {}
-          operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
-        }
-      }
-      let result: unknown
-      try {
-        result = await fn({ key: `${run.key}-${name}`, write })
-      } catch (error) {
-        return fail(error)
-      } finally {
-        hasReturned = true
-      }
-      if (this.#host.wasInterrupted()) return
-      try {
-        const value = encodeValue(context.codec, result)
-        if ((value?.length ?? 0) > valueBytesMax)
-          throw new RangeError(`its result is ${value?.length} bytes, which exceeds the limit of ${valueBytesMax}`)
-        const transaction = operations.length === 0 ? {} : { transaction: { operations, fail } }
-        this.#unwritten.push({ record: { kind: 'step', name }, value, ...transaction })
-      } catch (error) {
-        // The result cannot be stored. Fail the step permanently, because a retry would repeat its side effects and
-        // fail in the same way.
-        this.#unwritten.push(failureOf(name, error))
-      }
-    })
+    return call.promise
   }
 
-  /** Starts a sleep, or a wait for an event with an optional timeout. */
-  wait(text: string, ms: number | undefined, isSleep: boolean): Promise<unknown> {
-    const name = encodeStepName(text)
-    const timeout: StepRecord = isSleep ? { kind: 'step', name, isSleep } : { kind: 'event', name, isTimeout: true }
-    return this.#call(timeout.kind, name, this.#host.context.codec, () => {
-      const record = { kind: 'wait', name, ms, isSleep: isSleep || undefined } as const
-      this.#waits.set(idOf(timeout), { name, start: idOf(record), timeout })
-      if (!this.#entries.has(idOf(record))) this.#unwritten.push({ record })
-    })
+  #addWait(wait: Wait, nodes: number, begin: () => void): void {
+    this.#waits.add(wait)
+    if (this.#journal.find(wait.start) === undefined) this.#enqueue({ call: wait.call, nodes, begin })
   }
 
-  child(text: string, child: ChildJob): Promise<unknown> {
-    const { context, session, root, worker, job, run } = this.#host
-    const name = encodeStepName(text)
-    if (run.held && child.context.session.id !== session.id)
-      throw new TypeError('the queue of a child job must come from the same client as the queue of its parent')
-    return this.#call('result', name, child.context.codec, async () => {
-      const start = idOf({ kind: 'child', name })
-      this.#waits.set(idOf({ kind: 'result', name }), { name, start })
-      const parent = { root, job: nameOf(job), step: name, worker, token: `${run.token}` }
-      for (let failures = 1; !this.#entries.has(start) && run.held; failures += 1) {
-        try {
-          const outcome = await child.submit({ ...parent, position: this.#journal.position })
-          throwIfRejected(outcome, child.root)
-          if (outcome === 'history') throw historyFullError()
-          if (outcome === 'known') throw new CoordError('COORD_NODE_EXISTS', `another job has the id of child ${text}`)
-          if (outcome === 'lost') this.#host.stop()
-          this.#isStale = true
-          return
-        } catch (error) {
-          if (!isOutage(error)) throw error
-          await backOff(context, failures)
-        }
+  #enqueue(start: Start): void {
+    if (this.#due.push(start) === 1) queueMicrotask(() => this.#startDue())
+  }
+
+  /** Starts the due calls whose outcomes can be recorded, once all recorded outcomes have been delivered. */
+  #startDue(): void {
+    const mayStart = this.#state === 'finishing' || (this.#state === 'running' && this.#settlement === undefined)
+    if (this.#due.length === 0 || !mayStart || this.#replacements > 0 || !this.#calls.isCaughtUp) return
+    const { executing } = this.#tasks
+    const isOuterTurn = this.#isOuterTurn
+    this.#isOuterTurn = false
+    for (const start of this.#due.splice(0)) {
+      const { id } = start.call
+      if (!this.#calls.open.has(id) || this.#journal.find(id) !== undefined) continue
+      const isStep = 'fn' in start
+      if (this.#state === 'stopping' || (isStep && this.#host.isClosing()) || !this.#host.run.held) {
+        this.#due.push(start)
+        continue
       }
-    })
-  }
-
-  /**
-   * Registers a step, sleep, wait or child call from the job function, and returns a promise for its outcome. Calls
-   * `start` only if the history has no recorded outcome for it.
-   */
-  #call(kind: StepRecord['kind'], name: string, codec: ValueCodec<unknown>, start: () => unknown): Promise<unknown> {
-    const label = (): string => JSON.stringify(decodedName(name))
-    if (this.#names.has(name))
-      throw new TypeError(`the step name ${label()} is used twice in this job. In a loop, add the index to the name`)
-    this.#names.add(name)
-    if (this.#isSuspended) this.#warnIfSuspended(`started the step ${label()}`)
-    const id = idOf({ kind, name })
-    const settled = new Promise<StepEntry>((resolve) => this.#calls.set(id, resolve)).then(({ error, value }) => {
-      if (error !== undefined) throw new CoordError('COORD_STEP_FAILED', `step ${label()} failed: ${error}`)
-      return decodeForeign(codec, value, this.#journal.path)
-    })
-    // Suppress unhandled rejections, because this step may fail while the job function is still awaiting another step.
-    settled.catch(() => {})
-    if (this.#ending !== undefined) return settled
-    this.#unhandledAt = undefined
-    const entry = this.#entries.get(id)
-    if (entry === undefined) void this.#start(id, start)
-    else if (entry.position <= (this.#journal.entries[this.#delivered - 1]?.position ?? -1)) this.#early.push(entry)
-    this.wake()
-    return settled
-  }
-
-  async #start(id: string, start: () => unknown): Promise<void> {
-    this.#running += 1
-    await this.#loaded
-    try {
-      if (!this.#entries.has(id) && this.#failure === undefined && !this.#isSuspended && this.#host.run.held)
-        await start()
-    } catch (error) {
-      this.#failure ??= { error }
+      // Each pending wait, which includes this call if it is one, will add one node for its outcome.
+      const reserved = executing.size + this.#writer.size + this.#waits.pending.size + 2 * this.#submissions
+      const nodes = isStep ? this.#tasks.countNodes(start) : start.nodes - 1
+      if (this.#journal.position + reserved + nodes > historyNodesMax) this.#stop({ error: historyFullError() })
+      else if (isStep) this.#tasks.start(start)
+      else start.begin()
     }
-    this.#running -= 1
-    this.wake()
+    this.#isOuterTurn = isOuterTurn
+    if (this.#writer.size > 0) this.#wake()
+    if (executing.size > 0) this.#limitFunction(false)
+  }
+
+  async #submit(step: string, child: ChildJob): Promise<void> {
+    const { context, root, worker, job, run } = this.#host
+    const parent = { root, job: nameOf(job), step, worker, token: `${run.token}` }
+    this.#submissions += 1
+    for (let failures = 1; !this.#isStopped; failures += 1) {
+      try {
+        const resets = run.failures > 0 || undefined
+        const outcome = await child.submit({ ...parent, position: this.#journal.position, resets })
+        throwIfRejected(outcome, child.root)
+        if (outcome === 'history') throw new CoordError('COORD_QUOTA_EXCEEDED', 'cannot record the child job')
+        if (outcome === 'known')
+          throw new CoordError('COORD_NODE_EXISTS', `another job has the id of child ${decodedName(step)}`)
+        if (outcome === 'lost') this.#host.stop()
+        if (outcome === 'new' && resets) this.#host.resetFailures()
+        this.#journal.isStale = true
+        break
+      } catch (error) {
+        if (!isOutage(error)) {
+          this.#stop({ error })
+          break
+        }
+        await backOff(context, failures)
+      }
+    }
+    this.#submissions -= 1
+    this.#wake()
+  }
+
+  /** Enters the state `stopping`. Without an `ending`, the function's own ending still counts. */
+  #stop(ending: Ending | undefined): void {
+    if (this.#state === 'ended') return
+    this.#state = 'stopping'
+    this.#ending ??= ending
+    const { run } = this.#host
+    const reason = typeof ending === 'object' && 'error' in ending ? ending.error : undefined
+    this.#abort(() => true, run.timeout ?? reason ?? lostError(run.absolute))
+    this.#wake()
+  }
+
+  /** Enters the state `finishing`, and gives up the calls that have lost a race. */
+  #finish(settlement: Settlement): void {
+    const { open, turn } = this.#calls
+    const isDue = new Set(this.#due.map(({ call }) => call))
+    for (const call of [...open.values()]) {
+      if (call.isNested || this.#journal.find(call.id) !== undefined) continue
+      const wait = this.#waits.pending.get(call.id)
+      const isWanted = 'value' in settlement && !call.isAwaited
+      // A call from the function's last turn has lost no race, so it still starts, and so does every child job.
+      const starts = isDue.has(call) && wait?.timeout === undefined && (call.turn === turn || wait !== undefined)
+      this.#waits.remove(call.id)
+      if (starts || (isWanted && wait === undefined)) continue
+      if (isDue.has(call) || wait !== undefined || this.#tasks.delayed.has(call.name)) this.#calls.remove(call)
+      this.#tasks.drop(call.name)
+    }
+    this.#state = 'finishing'
+  }
+
+  #abort(isUnwanted: (task: Task) => boolean, reason: unknown): void {
+    for (const [task, { own, cancelLimit }] of this.#tasks.executing) {
+      if (own.isAborted || !isUnwanted(task)) continue
+      // The loser of a race must not time out a run that already has its result.
+      cancelLimit?.()
+      own.abort(reason)
+      this.#abandonAt = this.#host.context.clock.now() + settleMs
+    }
+  }
+
+  /** Rejects the nested calls that will never be settled, because the steps around them would never end. */
+  #releaseNested(): void {
+    for (const call of this.#nested) {
+      if (call.isAwaited && [...this.#tasks.executing.keys()].some((task) => task.call === call)) continue
+      const reason = this.#host.run.timeout ?? lostError(this.#host.run.absolute)
+      for (const { own } of this.#tasks.executing.values()) own.isInterrupted = true
+      if (this.#settlement === undefined) this.#ending ??= 'lost'
+      this.#forget(call)
+      this.#tasks.drop(call.name)
+      this.#calls.remove(call)
+      call.reject(reason)
+    }
+  }
+
+  #forget(call: Call): boolean {
+    this.#nested.delete(call)
+    return this.#waits.remove(call.id)
   }
 
   #warnIfSuspended(action: string): void {
-    if (!this.#isSuspended) return
+    if (this.#ending !== 'suspended') return
     const { root, job } = this.#host
     warnOf(
+      'COORD_WARN_STEP_MISUSE',
       `job ${decodedName(nameOf(job))} of ${root} ${action} after it was suspended`,
       'The job function awaited a promise outside a step while a sleep, an event wait or a child job was pending. Move that code into run.step().',
     )
   }
 
-  /** Performs the attempt's reads and appends, one at a time, until the attempt ends. Never rejects. */
-  async #drive(onLoaded: () => void): Promise<void> {
-    const { context, session } = this.#host
-    let isVerified = this.#host.assignedAt === undefined
-    for (let failures = 0; ; ) {
+  /** Performs the run's reads and writes, one at a time, until the run ends. Never rejects. */
+  async #drive(): Promise<void> {
+    const { context, session, job } = this.#host
+    const unregister = registerRun(context, job, this)
+    for (let failures = 0; this.#state !== 'ended'; ) {
       try {
-        if (this.#isStale) await this.#refresh()
-        // Cancelling a job deletes its history, so recorded steps could appear to be unrecorded. The history was read
-        // completely only if the job still exists afterwards.
-        if (!isVerified && this.#failure === undefined && !(await this.#jobExists())) this.#loseJob()
-        isVerified = true
-        onLoaded()
-        // Yield to the event loop, so that the job function can continue after the step result that it has just
-        // received. This also keeps the replay of a long step history from blocking the event loop.
+        if (this.#journal.isStale) await this.#journal.read(session)
+        this.#waits.scan()
+        // Yield to the event loop, so that the function can finish its turn. This also keeps the replay of a long
+        // history from blocking the event loop.
         await new Promise<void>((resolve) => context.clock.defer(resolve))
-        if (await this.#turn()) break
+        await this.#advance()
         failures = 0
       } catch (error) {
         failures += 1
         if (isOutage(error) && isAlive(session)) await backOff(context, failures)
         else {
-          this.#failure ??= { error }
-          this.#unwritten = []
-          this.#isStale = false
+          this.#writer.clear()
+          this.#journal.isStale = false
+          this.#stop({ error })
         }
       }
     }
+    unregister()
+    this.#slot.retract()
     void stopWatching(context, this.#onAppended)
-    this.#host.onEnd(this.#isSuspended ? 'suspended' : (this.#failure ?? this.#ending ?? 'lost'))
+    this.#tasks.reportAll()
+    this.#host.onEnd(this.#ending ?? this.#settlement ?? 'lost')
   }
 
-  /** Reads new history entries, and drops any pending writes that the history already contains. */
-  async #refresh(): Promise<void> {
-    this.#isStale = false
-    await this.#journal.read(this.#host.session).catch((error: unknown) => {
-      this.#isStale = true
-      throw error
-    })
-    this.#index()
-  }
-
-  #index(): void {
-    for (const entry of this.#journal.entries.slice(this.#indexed)) {
-      const id = idOf(entry)
-      if (entry.isVoid === true) {
-        if (entry.kind === 'result') this.#entries.delete(idOf({ kind: 'child', name: entry.name }))
-      } else if (!this.#entries.has(id)) this.#entries.set(id, entry)
-      this.#observeClock(entry.clockMs)
-    }
-    this.#indexed = this.#journal.entries.length
-    const isUnwritten = ({ record }: Unwritten): boolean => !this.#entries.has(idOf(record))
-    if (this.#unwritten.some((item) => item.record.kind === 'step' && !isUnwritten(item))) this.#host.resetFailures()
-    this.#unwritten = this.#unwritten.filter(isUnwritten)
-  }
-
-  /**
-   * Runs one iteration of the step loop: delivers an outcome, writes pending entries, waits, or suspends the job.
-   * Resolves with true if the attempt has ended.
-   */
-  async #turn(): Promise<boolean> {
+  /** Delivers one outcome, or starts and writes what is due, or rests. */
+  async #advance(): Promise<void> {
     this.#isChanged = false
-    if (this.#deliverNext() || this.#isStale) return false
-    const isActive = this.#failure === undefined && this.#ending === undefined
-    const isWaiting = isActive && this.#waits.size > 0 && this.#host.run.held
-    const dueAt = isWaiting ? this.#expireWaits() : undefined
-    if (this.#unwritten.length > 0) await this.#write()
-    else if (this.#running > 0) await this.#untilChange(isWaiting, dueAt)
-    else if (isWaiting) await this.#suspend(dueAt)
-    else if (!isActive || this.#calls.size > 0) return true
-    // The job function is awaiting something other than a step. Wait until it starts a step or settles.
-    else await this.#untilChange(false, undefined)
-    return this.#isSuspended
-  }
-
-  /** Settles the next pending step promise whose outcome is in the step history. Returns false if there is none. */
-  #deliverNext(): boolean {
-    this.#early.sort((a, b) => b.position - a.position)
-    for (;;) {
-      const entry = this.#early.pop() ?? this.#journal.entries[this.#delivered++]
-      if (entry === undefined) break
-      const id = idOf(entry)
-      if (this.#entries.get(id) !== entry) continue
-      if (entry.error !== undefined) this.#unhandledAt = Math.min(this.retryFrom, entry.position)
-      const settle = this.#calls.get(id)
-      if (settle === undefined) continue
-      this.#calls.delete(id)
-      this.#waits.delete(id)
-      settle(entry)
-      return true
+    this.#calls.endTurn()
+    if (this.#settlement !== undefined && this.#state === 'running') this.#finish(this.#settlement)
+    this.#limitFunction(false)
+    if (this.#holds === 0 && this.#deliver()) return
+    const isActive = this.#state !== 'stopping'
+    if (isActive) this.#tasks.releaseDue()
+    this.#startDue()
+    if (this.#state === 'finishing') {
+      const hasReturned = 'value' in (this.#settlement as Settlement)
+      const reason = new DOMException('the job function has settled', 'AbortError')
+      this.#abort(({ call }) => !call.isNested && (call.isAwaited || !hasReturned), reason)
     }
-    this.#delivered = this.#journal.entries.length
-    return false
+    if (this.#journal.isStale) return
+    if (isActive && this.#writer.size === 0 && this.#calls.isCaughtUp)
+      for (const record of this.#waits.takeExpired()) this.#writer.add({ record })
+    await (this.#writer.size > 0 ? this.#writer.flush() : this.#rest())
   }
 
-  #observeClock(clockMs: number | undefined): void {
-    if (clockMs !== undefined && clockMs >= this.#observed.clockMs)
-      this.#observed = { clockMs, at: this.#host.context.clock.now() }
+  #deliver(): boolean {
+    const delivered = this.#calls.deliverNext()
+    if (delivered === undefined) return false
+    const { call, entry } = delivered
+    this.#forget(call)
+    if (entry.kind === 'step' && entry.isSleep !== true) this.#attempts.release(call.name)
+    else this.#slot.noteWaitEnded(entry.at || this.#host.context.clock.wallNow())
+    if (entry.position >= this.#firstPosition) this.#attempts.forgetCrash()
+    if (!call.isNested) this.#beginOuterTurn()
+    this.#activeAt = this.#host.context.clock.now()
+    this.#slot.retract()
+    return true
   }
 
-  /** The current time on the replicated log's clock, estimated conservatively so that no sleep ends early. */
-  get #now(): number {
-    return this.#observed.clockMs + (this.#host.context.clock.now() - this.#observed.at)
+  /** A step with its own time limit stops the function's limit. */
+  #limitFunction(isLingering: boolean): void {
+    const [execution] = this.#tasks.executing.values()
+    this.#host.setWaiting(isLingering || execution?.cancelLimit !== undefined)
   }
 
-  /**
-   * Returns the earliest deadline of the pending sleeps and event waits, on the replicated log's clock. If that
-   * deadline has passed, also queues the timeout entry for writing.
-   */
-  #expireWaits(): number | undefined {
-    let first: { readonly wait: Wait; readonly dueAt: number } | undefined
-    for (const wait of this.#waits.values()) {
-      const { clockMs = 0, ms } = (wait.timeout && this.#entries.get(wait.start)) ?? {}
-      if (ms !== undefined && (first === undefined || clockMs + ms < first.dueAt)) first = { wait, dueAt: clockMs + ms }
+  /** Decides what a run does that has nothing to deliver or to write: wait in memory, suspend the job, or end. */
+  async #rest(): Promise<void> {
+    const state = this.#state
+    if (this.#tasks.executing.size > 0) return this.#awaitSteps()
+    if (this.#holds + this.#submissions > 0) return this.#untilChange(infinite, false)
+    if (state === 'stopping') {
+      // A function that awaits something other than a call may still return a result that is worth keeping.
+      if (this.#settlement === undefined && !this.#calls.isBlocked) return this.#untilChange(infinite, false)
+      if (this.#due.some(({ call }) => !call.isAwaited)) this.#ending ??= 'lost'
+      if (this.#tasks.timedOut !== undefined) this.#planRetry(this.#tasks.timedOut)
+      return this.#end()
     }
-    // Allow for the floating-point error of `#now`.
-    if (first !== undefined && first.dueAt <= this.#now + 0.001) {
-      this.#unwritten.push({ record: first.wait.timeout as StepRecord })
-      first.wait.timeout = undefined
+    // A step is due but did not start, because the worker is closing or has lost the job.
+    if (this.#due.length > 0 && (state === 'finishing' || this.#calls.isBlocked)) return this.#end('lost')
+    if (state === 'finishing') {
+      const hasReturned = 'value' in (this.#settlement as Settlement)
+      if (!hasReturned || [...this.#tasks.delayed.values()].every(({ call }) => call.isAwaited)) return this.#end()
+    } else if (!this.#calls.isBlocked) return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
+    if (this.#tasks.hasUnreported) {
+      const { error, failures } = this.#tasks.takeUnreported()
+      this.#planRetry(failures)
+      return this.#end({ error })
     }
-    return first?.dueAt
+    const patienceMs = this.#activeAt + lingerMs - this.#host.context.clock.now()
+    const mayEndSoon = patienceMs > 0 && (this.#leftMs <= patienceMs || this.#waits.mayEndEarly)
+    if (!mayEndSoon || !this.#slot.mayLinger || this.#host.isClosing()) return this.#suspend()
+    if (this.#slot.needsMark) return this.#slot.mark()
+    this.#limitFunction(true)
+    this.#slot.announce(() => this.#listWaits())
+    return this.#untilChange(Math.min(this.#leftMs, patienceMs), true)
   }
 
-  /**
-   * Waits until the job function starts a step or settles, or a running step finishes. Also resolves at the deadline
-   * `dueAt` and, if `watches` is true, when a new history entry appears.
-   */
-  async #untilChange(watches: boolean, dueAt: number | undefined): Promise<void> {
+  /** Waits for the executing steps, and keeps them from waiting forever. */
+  async #awaitSteps(): Promise<void> {
+    const { executing } = this.#tasks
+    const now = this.#host.context.clock.now()
+    const isStopping = this.#state === 'stopping'
+    const isWanted = ([{ call }, { own }]: [Task, { readonly own: { isAborted: boolean } }]): boolean =>
+      !call.isNested && !own.isAborted
+    if (this.#nested.size > 0 && (isStopping || (this.#state === 'finishing' && ![...executing].some(isWanted)))) {
+      this.#abort(() => true, lostError(this.#host.run.absolute))
+      this.#releaseNested()
+    }
+    if (now >= this.#abandonAt) {
+      this.#abandonAt = infinite
+      for (const [task, { own }] of executing) if (own.isAborted) this.#abandon(task)
+      return
+    }
+    let leftMs = Math.min(this.#abandonAt - now, isStopping ? infinite : this.#leftMs)
+    const nestedWaits = isStopping ? [] : [...this.#nested].flatMap(({ id }) => this.#waits.pending.get(id) ?? [])
+    if (nestedWaits.length > 0) this.#slot.announce(() => this.#listWaits())
+    // A step that waits for a child of its own queue may hold the slot that the child needs.
+    if (nestedWaits.some(({ needsSlot }) => needsSlot) && this.#submissions + this.#holds === 0) {
+      if (this.#slot.needsMark) return this.#slot.mark()
+      const patienceMs = Math.max(this.#slot.reclaimedAt ?? infinite, this.#activeAt) + deadlockMs - now
+      if (patienceMs <= 0) return this.#suspend()
+      leftMs = Math.min(leftMs, patienceMs)
+    }
+    return this.#untilChange(leftMs, !isStopping && this.#waits.pending.size > 0)
+  }
+
+  #abandon(task: Task): void {
+    const { root, job } = this.#host
+    warnOf(
+      'COORD_WARN_STILL_RUNNING',
+      `step ${labelOf(task.call.name)} of job ${decodedName(nameOf(job))} of ${root} is still running although its signal aborted ${settleMs / 1000} s ago`,
+      'Its result will be discarded. Return from the step when step.signal aborts.',
+    )
+    this.#tasks.abandon(task)
+  }
+
+  /** The time until the next deadline of a wait or a backoff. */
+  get #leftMs(): number {
+    return Math.min(this.#waits.leftMs, this.#tasks.leftMs)
+  }
+
+  /** The names of the first open calls that are not executing, awaited calls first. */
+  #listWaits(): string[] {
+    const calls = [...this.#waits.pending.values(), ...this.#tasks.delayed.values()].map(({ call }) => call)
+    const sorted = [...calls.filter(({ isAwaited }) => isAwaited), ...calls.filter(({ isAwaited }) => !isAwaited)]
+    return sorted.slice(0, waitsForMax).map(({ name }) => name)
+  }
+
+  #describeSuspension(): Suspension {
+    return { waitsFor: this.#listWaits(), ...this.#waits.describeChildren() }
+  }
+
+  #planRetry(failures: number): void {
+    // If a step's last attempt has timed out, the next run continues at once.
+    const isDelayed = this.#tasks.delayed.size > 0 && this.#due.length === 0 && this.#settlement === undefined
+    const hasFinalFailure = failures >= this.#host.attempts || (this.#state === 'stopping' && !isDelayed)
+    const pauseMs = hasFinalFailure ? 0 : Math.max(0, Math.ceil(this.#leftMs - 0.001))
+    const suspended = this.#waits.mayEndEarly ? this.#describeSuspension() : undefined
+    const count = hasFinalFailure ? 0 : failures
+    this.retry = {
+      failures: count,
+      earlierFailures: failures - 1,
+      pauseMs,
+      suspended,
+      position: this.#journal.position,
+    }
+  }
+
+  /** Suspends the job and frees its slot. The state machine rejects the suspension if the history has grown. */
+  async #suspend(): Promise<void> {
+    const previous = this.#state
+    const leftMs = this.#leftMs
+    const dueAt = leftMs === infinite ? undefined : this.#waits.now + leftMs
+    const { turn } = this.#calls
+    const hadSettled = this.#settlement !== undefined
+    this.#state = 'suspending'
+    try {
+      if (!(await this.#writer.suspend({ dueAt, suspended: this.#describeSuspension() }))) return
+    } finally {
+      if (this.#state === 'suspending') this.#state = previous
+    }
+    this.#ending = 'suspended'
+    this.#state = 'ended'
+    const late = this.#due.find(({ call }) => call.turn === turn && !call.isNested)
+    if (late !== undefined) this.#warnIfSuspended(`started the step ${labelOf(late.call.name)}`)
+    else if (this.#settlement !== undefined && !hadSettled) this.#warnIfSuspended('returned')
+    this.#abort(() => true, lostError(this.#host.run.absolute))
+    for (const task of this.#tasks.executing.keys()) this.#tasks.abandon(task)
+  }
+
+  #end(ending?: Ending): void {
+    this.#ending ??= ending
+    this.#state = 'ended'
+  }
+
+  /** Waits until something changes or `ms` have passed. If `watches` is true, a new history entry is a change. */
+  async #untilChange(ms: number, watches: boolean): Promise<void> {
     const { context, session } = this.#host
-    if (watches && (await session.exists(this.#nextPath, { watch: this.#onAppended })) !== undefined) this.#onAppended()
+    const until = context.clock.now() + ms
+    const watch = this.#onAppended
+    if (watches && (await session.exists(this.#journal.nextPath, { watch })) !== undefined) watch()
     if (this.#isChanged) return
-    const timer = dueAt === undefined ? undefined : context.clock.setTimer(Math.max(1, dueAt - this.#now), this.wake)
+    const leftMs = Math.max(1, until - context.clock.now())
+    const timer = ms === infinite ? undefined : context.clock.setTimer(leftMs, this.#wake)
     await new Promise<void>((resolve) => {
       this.#onChange = resolve
     })
     timer?.cancel()
   }
-
-  get #nextPath(): string {
-    return below(this.#journal.path, `${this.#journal.position}`)
-  }
-
-  /**
-   * Writes the first pending history entry. Consecutive step outcomes without `step.write` operations are written as
-   * one batch.
-   */
-  async #write(): Promise<void> {
-    const first = this.#unwritten[0] as Unwritten
-    if (first.transaction !== undefined) return this.#commit(first, first.transaction)
-    const end = this.#unwritten.findIndex(({ record, transaction }) => record.kind !== 'step' || transaction)
-    const batch = end < 0 ? [...this.#unwritten] : this.#unwritten.slice(0, Math.max(1, end))
-    const resets = (first.record.kind === 'step' && this.#host.failures() > 0) || undefined
-    const reports = batch.map(({ record, value }, index) =>
-      this.#report('record', withRecord({ ...record, resets }, value), index),
-    )
-    if ((await Promise.all(reports)).includes(false)) return this.#explainRejection()
-    // Append a step's result to the local copy of the history without reading it back. For any other kind of entry,
-    // reload the history, because the state machine adds data of its own, such as a timestamp.
-    if (first.record.kind !== 'step') this.#isStale = true
-    else {
-      for (const { record, value } of batch) this.#journal.add(record, value)
-      this.#index()
-    }
-  }
-
-  /**
-   * Records a step atomically with its `step.write` operations, in two phases. First the state machine stores the
-   * result as a staged entry, because only the state machine can apply the job's ACL. Then one `multi` applies the
-   * operations and appends a commit entry that refers to the staged result.
-   */
-  async #commit(item: Unwritten, { operations, fail }: NonNullable<Unwritten['transaction']>): Promise<void> {
-    const { session, run, job, version } = this.#host
-    if (item.stagedAt === undefined) {
-      const record = { ...item.record, kind: 'staged', resets: this.#host.failures() > 0 || undefined } as const
-      if (!(await this.#report('record', withRecord(record, item.value)))) return this.#explainRejection()
-      item.stagedAt = this.#journal.position
-      this.#journal.add(record, item.value)
-    }
-    const data = toJson({ kind: 'commit', name: '', of: item.stagedAt } satisfies StepRecord)
-    // Check that the job was not cancelled or replaced. The worker's assignment cannot prove this, because a cancelled
-    // job stays assigned until its function settles. Instead, check the job node's version, and check that its `run`
-    // child still exists. Cancelling deletes that child, and resubmitting the job does not recreate it.
-    const own: MultiOperation[] = [
-      { type: 'check', path: below(job, 'run') },
-      { type: 'check', path: job, version },
-      { type: 'create', path: this.#nextPath, data, acl: readableByAll },
-    ]
-    try {
-      await session.multi([...own, ...operations], { ifHeld: { path: run.absolute, token: run.token } })
-      this.#isStale = true
-    } catch (error) {
-      const { index = own.length } = Object(error) as { readonly index?: number }
-      if (isOutage(error)) throw error
-      if (hasCode(error, 'COORD_LOCK_LOST') || (index < own.length && !hasCode(error, 'COORD_NO_AUTH')))
-        return this.#explainRejection()
-      this.#unwritten.shift()
-      fail(error)
-    }
-  }
-
-  /**
-   * Suspends the job and frees its worker slot until `dueAt`. The state machine rejects the suspension if the history
-   * has grown since it was last read.
-   */
-  async #suspend(dueAt: number | undefined): Promise<void> {
-    const waits = [...this.#waits.values()]
-    const children = waits.flatMap(({ start }) => this.#entries.get(start) ?? []).filter(({ kind }) => kind === 'child')
-    const ageMs = children.reduce((max, { clockMs = 0 }) => Math.max(max, this.#now - clockMs), 0)
-    const batchMs = children.length > unbatchedChildrenMax ? Math.ceil(ageMs * batchFraction) : 0
-    const waitsFor = waits.slice(0, waitsForMax).map(({ name }) => name)
-    const suspended = { waitsFor, children: children.length, batchMs }
-    this.#isSuspended = await this.#report('suspend', toJson({ dueAt, suspended }))
-    if (!this.#isSuspended) await this.#explainRejection()
-  }
-
-  /**
-   * Asks the state machine to append an entry to the step history or to suspend the job. Resolves with whether the
-   * request was accepted. The request is rejected if the history has changed concurrently: its length must equal the
-   * locally known length plus `offset`, the request's index within its batch.
-   */
-  async #report(outcome: 'record' | 'suspend', data: Uint8Array, offset = 0): Promise<boolean> {
-    const written = await this.#host.report(outcome, data, this.#journal.position + offset)
-    if (typeof written !== 'boolean') throw written.error
-    return written
-  }
-
-  /**
-   * Determines why the state machine rejected a write to the step history. Resolves if another entry was appended
-   * concurrently, in which case the write can be retried. Rejects if the history is full, a quota is exceeded, or this
-   * worker has lost the job.
-   */
-  async #explainRejection(): Promise<void> {
-    const { session, run } = this.#host
-    const { position } = this.#journal
-    await this.#refresh()
-    if (this.#journal.position > position) return
-    const [assignment, jobExists] = await Promise.all([session.exists(run.absolute), this.#jobExists()])
-    if (assignment?.czxid === run.token && jobExists) throw historyFullError()
-    this.#loseJob()
-  }
-
-  /** Whether the job still exists and has not been replaced since this attempt was assigned. */
-  async #jobExists(): Promise<boolean> {
-    const { session, run, job } = this.#host
-    const stat = await session.exists(job)
-    return stat !== undefined && stat.mzxid <= run.token
-  }
-
-  #loseJob(): never {
-    this.#host.stop()
-    throw new CoordError('COORD_LOCK_LOST', undefined, { path: this.#host.run.absolute })
-  }
 }
-
-const historyFullError = (): CoordError =>
-  new CoordError(
-    'COORD_QUOTA_EXCEEDED',
-    `cannot record the step: a quota is exceeded, or the job's history has reached ${historyNodesMax} nodes`,
-  )

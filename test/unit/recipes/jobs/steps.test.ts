@@ -225,7 +225,7 @@ describe('a job with steps', () => {
       assert.throws(() => run.step('', () => {}), TypeError)
       assert.throws(() => run.step('x'.repeat(601), () => {}), RangeError)
       assert.throws(() => run.step('a', 1 as never), /must be a function/)
-      assert.throws(() => run.sleep('b', -1), /duration of sleep/)
+      assert.throws(() => run.sleep('b', Number.NaN), /duration of sleep/)
       assert.throws(() => run.waitFor('c', { timeout: 1 } as never), /timeout/)
       assert.throws(() => run.child('d', 'parcels' as never, 1), /must be a job queue/)
       assert.throws(() => run.child('e', b.jobs('parcels'), 1), /same client/)

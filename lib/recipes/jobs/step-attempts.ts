@@ -1,0 +1,104 @@
+/**
+ * Counts the failed attempts of each step, in notes in the step history.
+ *
+ * A throw or a timeout is noted by the run in which it happens. A crash is noted by the next run, for every step whose
+ * start was noted. To save a write, the start of a first attempt is not noted if the step has the worker's `attempts`
+ * and will be retried anyway. Such a crash is charged to the steps that the next run starts first.
+ */
+import { parseCrashedAttempt } from '../../core/jobs/run-record.ts'
+import type { StepNote } from '../../core/jobs/step-records.ts'
+import type { StepHost } from './step-host.ts'
+import type { StepJournal } from './step-journal.ts'
+import { isAboveLevel5 } from './step-level-5.ts'
+import type { StepWriter } from './step-writer.ts'
+
+interface Attempts {
+  readonly failures: number
+  readonly error?: string | undefined
+  /** When the backoff from an earlier run ends, on the replicated log's clock. */
+  readonly dueAt?: number | undefined
+}
+
+const none: Attempts = { failures: 0 }
+
+export class StepAttempts {
+  readonly #host: StepHost
+  readonly #writer: StepWriter
+  readonly #attempts = new Map<string, Attempts>()
+  /** The position of each unfinished step's note, and the positions of the notes that may be overwritten. */
+  readonly #positions = new Map<string, number>()
+  readonly #free: number[]
+  #hasUnchargedCrash: boolean
+
+  constructor(host: StepHost, journal: StepJournal, writer: StepWriter) {
+    this.#host = host
+    this.#writer = writer
+    const crashed = parseCrashedAttempt(host.lastError) ?? 0
+    this.#hasUnchargedCrash = crashed > 0 && crashed === host.run.attempt - 1
+    const { current, obsolete } = journal.findNotes(host.czxid)
+    this.#free = obsolete
+    for (const { name, position, note, clockMs, ms = 0 } of current) {
+      const { failures, error, startedIn = Number.POSITIVE_INFINITY } = note as StepNote
+      this.#positions.set(name, position)
+      this.#attempts.set(name, { failures, error, dueAt: clockMs === undefined ? undefined : clockMs + ms })
+      if (startedIn <= crashed) this.noteFailure(name, host.lastError, 0)
+    }
+  }
+
+  of(name: string): Attempts {
+    return this.#attempts.get(name) ?? none
+  }
+
+  /** Whether the start of a step must be noted before the step executes. */
+  needsNote(name: string, hasOwnLimit: boolean): boolean {
+    const { run, attempts } = this.#host
+    return hasOwnLimit || attempts === 1 || run.failures > 0 || this.#attempts.has(name)
+  }
+
+  /** Whether a note for this step would add a node to the history. */
+  needsNode(name: string): boolean {
+    return !isAboveLevel5(this.#host.session) || (!this.#positions.has(name) && this.#free.length === 0)
+  }
+
+  /** Charges the previous run's crash to a step that may have been executing without a note. */
+  chargeCrash(name: string): void {
+    const { attempts, lastError } = this.#host
+    if (this.#hasUnchargedCrash && attempts > 1 && !this.#attempts.has(name))
+      this.#attempts.set(name, { failures: 1, error: lastError })
+  }
+
+  /** Called once the run has got beyond the point at which the previous run ended. */
+  forgetCrash(): void {
+    this.#hasUnchargedCrash = false
+  }
+
+  noteStart(name: string, onWritten: () => void): void {
+    this.#write(name, { startedIn: this.#host.run.attempt }, undefined, onWritten)
+  }
+
+  noteFailure(name: string, error: string | undefined, backoffMs: number, onWritten?: () => void): void {
+    this.#attempts.set(name, { failures: this.of(name).failures + 1, error })
+    this.#write(name, {}, backoffMs, onWritten)
+  }
+
+  /** Frees the note of a step whose outcome is recorded. */
+  release(name: string): void {
+    const position = this.#positions.get(name)
+    if (position !== undefined) this.#free.push(position)
+    this.#positions.delete(name)
+    this.#attempts.delete(name)
+  }
+
+  #write(name: string, fields: Partial<StepNote>, ms: number | undefined, onWritten?: () => void): void {
+    const { session, czxid } = this.#host
+    const { failures, error } = this.of(name)
+    const of = isAboveLevel5(session) ? (this.#positions.get(name) ?? this.#free.pop()) : undefined
+    this.#writer.add({
+      record: { kind: 'staged', name, of, ms, note: { job: `${czxid}`, failures, error, ...fields } },
+      onWritten: (position) => {
+        this.#positions.set(name, position)
+        onWritten?.()
+      },
+    })
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The calls that a job function has made, and the delivery of their outcomes. Outcomes are delivered one at a time in
+ * history order, with all microtasks run in between, so `Promise.race` has the same winner in every run. The
+ * microtasks after a delivery are called a turn.
+ */
+import { decodeForeign, type ValueCodec } from '../../api/values.ts'
+import { Heap } from '../../base/heap.ts'
+import { buildStepError } from './step-errors.ts'
+import { idOf, type StepEntry, type StepJournal } from './step-journal.ts'
+import { StepPromise, watchQuietly } from './step-promise.ts'
+
+export interface Call {
+  /** The id of the history entry that settles the call. */
+  readonly id: string
+  readonly name: string
+  readonly codec: ValueCodec<unknown>
+  readonly turn: number
+  /** Whether the call seems to come from inside a step's function. */
+  readonly isNested: boolean
+  readonly promise: StepPromise
+  readonly resolve: (value: unknown) => void
+  readonly reject: (error: unknown) => void
+  isAwaited: boolean
+  /** The position of the call's failure, once it has been delivered. */
+  failedAt?: number
+}
+
+/** The failures that `retry()` ignores, so that their steps run again. */
+export interface RetryPoint {
+  readonly retryFrom: number
+  readonly retryAlso: readonly number[] | undefined
+}
+
+/** Keeps the record of a dead letter within its size limit. */
+const retryAlsoMax = 200
+
+export class StepCalls {
+  /** The calls that have not been settled, by id. */
+  readonly open = new Map<string, Call>()
+  turn = 0
+  readonly #journal: StepJournal
+  readonly #onAwaited: () => void
+  /** The number of entries that delivery has passed. */
+  #cursor = 0
+  /** Outcomes that delivery had passed before the function made their calls, such as early events. */
+  readonly #early = new Heap<StepEntry>((a, b) => a.position < b.position)
+  #awaited = 0
+  #lastCallTurn = 0
+  /** A failure is handled once the function has awaited it and then made another call. */
+  readonly #unhandled = new Set<number>()
+  #awaitedFailures: number[] = []
+  #lastHandled = -1
+  readonly #failurePositions = new WeakMap<object, number>()
+  readonly #readEvents: number[] = []
+  /** The event of this turn, if it counts as read only once the function reacts to it. */
+  #offeredEvent: number | undefined
+
+  constructor(journal: StepJournal, onAwaited: () => void) {
+    this.#journal = journal
+    this.#onAwaited = onAwaited
+  }
+
+  /** Whether the function awaits an open call. */
+  get isBlocked(): boolean {
+    return this.#awaited > 0
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#early.size === 0 && this.#cursor === this.#journal.entries.length
+  }
+
+  get retryPoint(): RetryPoint {
+    const positions = [...this.#unhandled].sort((a, b) => a - b)
+    const earlier = positions.filter((position) => position < this.#lastHandled)
+    const retryAlso = earlier.length === 0 ? undefined : earlier.slice(-retryAlsoMax)
+    return { retryFrom: positions[earlier.length] ?? this.#journal.position, retryAlso }
+  }
+
+  /**
+   * The positions of the events that the function has read. An event is unread if the function had moved on to other
+   * calls and did not react to it, because it may have gone to the loser of a race.
+   */
+  get readEvents(): readonly number[] {
+    return this.#readEvents
+  }
+
+  /** Returns the position of the failure for which this error was delivered. */
+  positionOf(error: unknown): number | undefined {
+    return this.#failurePositions.get(error as object)
+  }
+
+  /** Creates a call. It stays pending forever unless it is passed to `add`. */
+  create(id: string, name: string, codec: ValueCodec<unknown>, isNested: boolean): Call {
+    let resolve!: Call['resolve']
+    let reject!: Call['reject']
+    const promise = new StepPromise((onValue, onError) => {
+      resolve = onValue
+      reject = onError
+    })
+    const call: Call = { id, name, codec, turn: this.turn, isNested, promise, resolve, reject, isAwaited: false }
+    // Suppress unhandled rejections, because the call may fail while the function is awaiting another call.
+    watchQuietly(promise)
+    promise.onAwaited = () => {
+      if (call.isAwaited) return
+      call.isAwaited = true
+      if (call.failedAt !== undefined) this.#awaitedFailures.push(call.failedAt)
+      if (this.open.get(id) !== call) return
+      this.#awaited += 1
+      this.#onAwaited()
+    }
+    return call
+  }
+
+  add(call: Call): void {
+    this.open.set(call.id, call)
+    this.#lastCallTurn = this.turn
+    this.noteReaction()
+    for (const position of this.#awaitedFailures.splice(0)) {
+      this.#unhandled.delete(position)
+      this.#lastHandled = Math.max(this.#lastHandled, position)
+    }
+    const entry = this.#journal.find(call.id)
+    const passed = this.#journal.entries[this.#cursor - 1]?.position ?? -1
+    if (entry !== undefined && entry.position <= passed) this.#early.push(entry)
+  }
+
+  /** Marks the event of this turn as read. */
+  noteReaction(): void {
+    if (this.#offeredEvent !== undefined) this.#readEvents.push(this.#offeredEvent)
+    this.#offeredEvent = undefined
+  }
+
+  endTurn(): void {
+    this.#offeredEvent = undefined
+  }
+
+  remove(call: Call): void {
+    if (this.open.delete(call.id) && call.isAwaited) this.#awaited -= 1
+  }
+
+  /** Settles the next open call whose outcome is recorded. Returns undefined if there is none. */
+  deliverNext(): { readonly call: Call; readonly entry: StepEntry } | undefined {
+    while (!this.isCaughtUp) {
+      const entry = this.#early.pop() ?? (this.#journal.entries[this.#cursor++] as StepEntry)
+      const id = idOf(entry)
+      const call = this.open.get(id)
+      if (call === undefined || this.#journal.find(id) !== entry) continue
+      this.turn += 1
+      this.remove(call)
+      this.#settle(call, entry)
+      return { call, entry }
+    }
+    return undefined
+  }
+
+  #settle(call: Call, entry: StepEntry): void {
+    const { kind, position, isTimeout, isBare } = entry
+    if (kind === 'event' && isTimeout !== true) {
+      if (this.#lastCallTurn === call.turn) this.#readEvents.push(position)
+      else this.#offeredEvent = position
+    }
+    if (entry.error !== undefined) {
+      const error = buildStepError(entry)
+      call.failedAt = position
+      this.#unhandled.add(position)
+      this.#failurePositions.set(error, position)
+      if (call.isAwaited) this.#awaitedFailures.push(position)
+      call.reject(error)
+      return
+    }
+    try {
+      const value = decodeForeign(call.codec, entry.value, this.#journal.path)
+      call.resolve(value === undefined && isBare === true ? true : value)
+    } catch (error) {
+      call.reject(error)
+    }
+  }
+}

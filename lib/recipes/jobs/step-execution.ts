@@ -1,0 +1,96 @@
+/** One execution of a step's function. */
+import { setMaxListeners } from 'node:events'
+import { textOfError } from '../../api/error-text.ts'
+import { encodeValue } from '../../api/values.ts'
+import type { MultiOperation } from '../../api/znodes.ts'
+import { absolutePath } from '../common/paths.ts'
+import { valueBytesMax } from './jobs-tree.ts'
+import { labelOf } from './step-errors.ts'
+import type { StepHost } from './step-host.ts'
+
+/** The argument of a step's function. */
+export interface Step {
+  /** An idempotency key for external services. It is the same in every execution of this step of this job. */
+  readonly key: string
+  /**
+   * Aborts when the step's result is no longer wanted: the job function has settled, the step has exceeded the worker's
+   * `timeoutMs`, or the worker has lost the job.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Adds `multi` operations to the transaction that records the step, so that they are applied exactly once. If an
+   * operation is rejected, the step fails. Call this before the step's function returns.
+   */
+  write(...operations: MultiOperation<unknown>[]): void
+}
+
+/** `isFinal` is set if the result cannot be stored. A retry would repeat the side effect and fail in the same way. */
+export type StepOutcome =
+  | { readonly value: Uint8Array | undefined; readonly operations: readonly MultiOperation[] | undefined }
+  | { readonly error: unknown; readonly isFinal?: boolean }
+
+export class StepExecution {
+  /** Whether the function may have stopped early, so that its outcome says nothing about the step. */
+  isInterrupted = false
+  #abort: { readonly reason: unknown } | undefined
+  /** Created lazily, because most steps never use their signal. */
+  #controller: AbortController | undefined
+
+  get isAborted(): boolean {
+    return this.#abort !== undefined
+  }
+
+  abort(reason: unknown): void {
+    this.#abort ??= { reason }
+    if (this.#controller === undefined) return
+    this.isInterrupted = true
+    this.#controller.abort(this.#abort.reason)
+  }
+
+  #getSignal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController()
+      setMaxListeners(0, this.#controller.signal)
+      if (this.#abort !== undefined) this.abort(this.#abort.reason)
+    }
+    return this.#controller.signal
+  }
+
+  /** Calls the function and encodes its result. Never rejects. */
+  async perform({ context, run }: StepHost, name: string, fn: (step: Step) => unknown): Promise<StepOutcome> {
+    const operations: MultiOperation[] = []
+    let hasReturned = false
+    const write = (...added: MultiOperation<unknown>[]): void => {
+      if (hasReturned) throw new TypeError(`step.write() was called after the step ${labelOf(name)} returned`)
+      for (const operation of added) {
+        const data = 'data' in operation ? { data: encodeValue(context.codec, operation.data) } : {}
+        operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
+      }
+    }
+    const getSignal = (): AbortSignal => this.#getSignal()
+    let result: unknown
+    try {
+      result = await fn({
+        key: `${run.key}-${name}`,
+        write,
+        get signal() {
+          return getSignal()
+        },
+      })
+    } catch (error) {
+      return { error }
+    } finally {
+      hasReturned = true
+    }
+    try {
+      const value = encodeValue(context.codec, result)
+      if ((value?.length ?? 0) > valueBytesMax)
+        throw new RangeError(`it is ${value?.length} bytes, which exceeds the limit of ${valueBytesMax}`)
+      return { value, operations: operations.length === 0 ? undefined : operations }
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : textOfError(cause)
+      const message = `the step has run, but its result cannot be stored with valueEncoding '${context.codec.name}': ${reason}`
+      return { error: new TypeError(message, { cause }), isFinal: true }
+    }
+  }
+}

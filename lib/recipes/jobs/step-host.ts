@@ -1,0 +1,67 @@
+/** The interface between a job's run (job-run.ts) and its step runner. */
+import type { ChildRequest } from '../../core/jobs/step-records.ts'
+import type { RecipeContext, RecipeSession } from '../common/context.ts'
+import type { EndOutcome } from './job-writes.ts'
+
+/**
+ * A child job that is ready to be submitted. `submit` sends it to the state machine and resolves with a status code.
+ */
+export interface ChildJob {
+  readonly context: RecipeContext
+  readonly root: string
+  submit(parent: ChildRequest): Promise<string>
+}
+
+/** The job function's return value or error. */
+export type Settlement = { readonly value: unknown } | { readonly error: unknown }
+
+/** How a run ended: with a value or an error, by suspending the job, or by giving the job up without a failure. */
+export type Ending = Settlement | 'suspended' | 'lost'
+
+export interface StepHost {
+  readonly context: RecipeContext
+  readonly session: RecipeSession
+  /** The path of the queue's root node. */
+  readonly root: string
+  /** The id of the worker that runs the job. */
+  readonly worker: string
+  readonly run: {
+    readonly key: string
+    readonly held: boolean
+    readonly absolute: string
+    readonly token: bigint
+    readonly attempt: number
+    /** The number of failed attempts since the job last made progress. */
+    readonly failures: number
+    readonly timeout: Error | undefined
+    retryInMs: number | undefined
+  }
+  /** The path, czxid and data version of the job's node. */
+  readonly job: string
+  readonly czxid: bigint
+  readonly version: number
+  /** When the job was assigned, on the replicated log's clock. Undefined if the job had no step history then. */
+  readonly assignedAt: number | undefined
+  /** The worker's `attempts`. */
+  readonly attempts: number
+  /** The error of the job's last failure before this run. */
+  readonly lastError: string | undefined
+  resetFailures(): void
+  /** Returns `run.retryInMs` if it is valid. */
+  requestedBackoffMs(): number | undefined
+  /** Whether the job function has observed that the run was aborted. A step may then have returned early. */
+  wasInterrupted(): boolean
+  isClosing(): boolean
+  /** Starts the worker's `timeoutMs` for one step, and returns a function that cancels it. */
+  limitStep(): (() => void) | undefined
+  /** Stops the job function's own time limit while it waits, and restarts the limit afterwards. */
+  setWaiting(isWaiting: boolean): void
+  /** Merges fields into the record of the run's assignment. */
+  annotate(fields: object): Promise<void>
+  /** Sends a history entry or a suspension to the state machine. `position` is the expected length of the history. */
+  write(outcome: 'record' | 'suspend', data: Uint8Array, position: number): Promise<EndOutcome>
+  /** Emits the worker's `failed` event for a step failure that does not end the run. */
+  onStepFailed(error: unknown, failures: number): void
+  stop(): void
+  onEnd(ending: Ending): void
+}

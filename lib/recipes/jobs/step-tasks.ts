@@ -1,0 +1,205 @@
+/**
+ * The steps that a run has yet to finish. A step is due, then executes, and then either has its outcome recorded or
+ * waits for its backoff and becomes due again. Rule 3 of step-runner.ts is implemented by `#settle` and `#fail`.
+ */
+import { DeadlineQueue } from '../../base/deadline-queue.ts'
+import { CoordError } from '../../base/errors.ts'
+import { backoffAfter } from './jobs-tree.ts'
+import type { StepAttempts } from './step-attempts.ts'
+import type { Call, StepCalls } from './step-calls.ts'
+import { describeStepError, encodeError } from './step-errors.ts'
+import { type Step, StepExecution, type StepOutcome } from './step-execution.ts'
+import type { StepHost } from './step-host.ts'
+import type { StepWriter } from './step-writer.ts'
+
+export interface Task {
+  readonly call: Call
+  readonly fn: (step: Step) => unknown
+  /** The step's own `attempts` option. */
+  readonly attempts: number | undefined
+  /** Whether the start of the next execution has been noted. */
+  isNoted?: boolean
+}
+
+interface Execution {
+  readonly own: StepExecution
+  readonly cancelLimit: (() => void) | undefined
+  /** `run.retryInMs` when the execution started. A different value was set by the step, and applies only to it. */
+  readonly retryInMs: number | undefined
+}
+
+interface Failure {
+  readonly error: unknown
+  readonly failures: number
+}
+
+interface TaskListener {
+  onDue(task: Task): void
+  onChange(): void
+}
+
+export class StepTasks {
+  readonly executing = new Map<Task, Execution>()
+  /** The steps in backoff, by name. */
+  readonly delayed = new Map<string, Task>()
+  /** The number of executions that followed a failure in the same run. */
+  restarts = 0
+  /** The failure count of a step that the worker's `timeoutMs` has failed. */
+  timedOut: number | undefined
+  readonly #host: StepHost
+  readonly #calls: StepCalls
+  readonly #attempts: StepAttempts
+  readonly #writer: StepWriter
+  readonly #listener: TaskListener
+  /** The ends of the backoffs, on the local clock. */
+  readonly #backoffs = new DeadlineQueue()
+  /** The failures that the worker has not emitted yet, by step. */
+  readonly #unreported = new Map<string, Failure>()
+
+  constructor(host: StepHost, calls: StepCalls, attempts: StepAttempts, writer: StepWriter, listener: TaskListener) {
+    this.#host = host
+    this.#calls = calls
+    this.#attempts = attempts
+    this.#writer = writer
+    this.#listener = listener
+  }
+
+  /** The time until the earliest backoff ends, or infinity. */
+  get leftMs(): number {
+    return (this.#backoffs.nextAt ?? Number.POSITIVE_INFINITY) - this.#host.context.clock.now()
+  }
+
+  get hasUnreported(): boolean {
+    return this.#unreported.size > 0
+  }
+
+  /** Adds a new call. `now` is the time on the log's clock. */
+  add(task: Task, now: number): void {
+    const { name } = task.call
+    if (task.attempts === undefined) this.#attempts.chargeCrash(name)
+    const { dueAt = now } = this.#attempts.of(name)
+    if (dueAt > now) this.#delay(task, dueAt - now)
+    else this.#listener.onDue(task)
+  }
+
+  /** Makes the steps due whose backoff has ended. */
+  releaseDue(): void {
+    // Allow for floating-point errors.
+    const now = this.#host.context.clock.now() + 0.001
+    for (let name = this.#backoffs.take(now); name !== undefined; name = this.#backoffs.take(now)) {
+      const task = this.delayed.get(name) as Task
+      this.delayed.delete(name)
+      this.restarts += 1
+      this.#report(name)
+      this.#listener.onDue(task)
+    }
+  }
+
+  /** The number of history nodes that starting the step commits the run to. */
+  countNodes({ call: { name }, attempts, isNoted }: Task): number {
+    const addsNote = isNoted !== true && this.#attempts.needsNote(name, attempts !== undefined)
+    return addsNote && this.#attempts.needsNode(name) ? 2 : 1
+  }
+
+  start(task: Task): void {
+    const { name } = task.call
+    const { failures, error } = this.#attempts.of(name)
+    if (failures >= this.#limitOf(task)) this.#recordFailure(task, new CoordError('COORD_JOB_FAILED', error))
+    else if (task.isNoted === true || !this.#attempts.needsNote(name, task.attempts !== undefined)) this.#execute(task)
+    else
+      this.#attempts.noteStart(name, () => {
+        task.isNoted = true
+        this.#listener.onDue(task)
+      })
+  }
+
+  /** Forgets a step that is in backoff. */
+  drop(name: string): void {
+    this.delayed.delete(name)
+    this.#backoffs.cancel(name)
+  }
+
+  /** Stops waiting for an execution that ignores its signal. */
+  abandon(task: Task): void {
+    const execution = this.executing.get(task) as Execution
+    execution.own.isInterrupted = true
+    this.#settle(task, execution, { error: undefined })
+  }
+
+  /** Removes and returns the failure with the highest count, so that it can end the run. */
+  takeUnreported(): Failure {
+    const [name, failure] = [...this.#unreported].reduce((a, b) => (b[1].failures > a[1].failures ? b : a))
+    this.#unreported.delete(name)
+    return failure
+  }
+
+  reportAll(): void {
+    for (const name of this.#unreported.keys()) this.#report(name)
+  }
+
+  #report(name: string): void {
+    const failure = this.#unreported.get(name)
+    this.#unreported.delete(name)
+    if (failure !== undefined) this.#host.onStepFailed(failure.error, failure.failures)
+  }
+
+  #limitOf({ attempts = Number.POSITIVE_INFINITY }: Task): number {
+    return Math.min(attempts, this.#host.attempts)
+  }
+
+  #execute(task: Task): void {
+    const host = this.#host
+    const execution = { own: new StepExecution(), cancelLimit: host.limitStep(), retryInMs: host.run.retryInMs }
+    task.isNoted = false
+    this.executing.set(task, execution)
+    void execution.own.perform(host, task.call.name, task.fn).then((outcome) => this.#settle(task, execution, outcome))
+  }
+
+  #settle(task: Task, execution: Execution, outcome: StepOutcome): void {
+    if (this.executing.get(task) !== execution) return
+    this.executing.delete(task)
+    execution.cancelLimit?.()
+    const { run } = this.#host
+    const isInterrupted = execution.own.isInterrupted || this.#host.wasInterrupted()
+    const fail = (error: unknown, isFinal = false): void => this.#fail(task, execution, error, isFinal)
+    if ('value' in outcome && !isInterrupted)
+      this.#writer.add({ record: { kind: 'step', name: task.call.name }, ...outcome, onRejected: fail })
+    else if (run.timeout !== undefined) fail(run.timeout)
+    // A shutdown, a cancellation or the end of the job function is not the step's failure.
+    else if ('error' in outcome && !isInterrupted && (outcome.isFinal === true || run.held))
+      fail(outcome.error, outcome.isFinal)
+    this.#listener.onChange()
+  }
+
+  #fail(task: Task, execution: Execution, error: unknown, isFinal: boolean): void {
+    const { run } = this.#host
+    const { name } = task.call
+    const failures = this.#attempts.of(name).failures + 1
+    const backoffMs = this.#host.requestedBackoffMs() ?? backoffAfter(failures)
+    const isEndless = backoffMs === Number.POSITIVE_INFINITY
+    run.retryInMs = isEndless ? undefined : execution.retryInMs
+    const isTimeout = error !== undefined && error === run.timeout
+    if (isTimeout) this.timedOut = Math.max(this.timedOut ?? 0, failures)
+    // The recorded failure of an inner step would only be replayed by another attempt.
+    const isInner = this.#calls.positionOf(error) !== undefined
+    if (isFinal || isEndless || isInner || failures >= this.#limitOf(task)) {
+      this.#recordFailure(task, error)
+      if (!task.call.isAwaited && !isTimeout) this.#host.onStepFailed(error, failures)
+      return
+    }
+    this.#attempts.noteFailure(name, describeStepError(error), Math.round(backoffMs), () => {
+      if (!isTimeout) this.#unreported.set(name, { error, failures })
+      this.#delay(task, Math.round(backoffMs))
+    })
+  }
+
+  #recordFailure({ call: { name } }: Task, error: unknown): void {
+    const record = { kind: 'step', name, error: describeStepError(error), of: this.#calls.positionOf(error) } as const
+    this.#writer.add({ record, value: encodeError(error) })
+  }
+
+  #delay(task: Task, ms: number): void {
+    this.delayed.set(task.call.name, task)
+    this.#backoffs.schedule(task.call.name, this.#host.context.clock.now() + ms)
+  }
+}

@@ -1,0 +1,294 @@
+/** The rules of the step runner (lib/recipes/jobs/step-runner.ts), through the public API. */
+import assert from 'node:assert/strict'
+import { historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
+import { encodedLike } from '../../../../lib/operator/job-value.ts'
+import type { JobRun, JobWorkOptions } from '../../../../lib/recipes/index.ts'
+import { createTestEnsemble } from '../../../../lib/testing/index.ts'
+import { warningsDuring } from '../../../support/uncaught.ts'
+import { testWith } from '../../../support/with-fixture.ts'
+
+const open = () => createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json', durable: true, networkDelayMs: 1 })
+const test = testWith(open, 'coords')
+type Ensemble = Awaited<ReturnType<typeof open>>
+type JobFunction = (value: unknown, run: JobRun) => unknown
+
+/** Starts a worker and submits the job `x`. */
+async function start(ensemble: Ensemble, fn: JobFunction, options: JobWorkOptions = {}) {
+  const jobs = ensemble.coords[0].jobs('orders')
+  const worker = await ensemble.until(jobs.work(fn, options))
+  const errors: unknown[] = []
+  worker.on('failed', (error) => errors.push(error))
+  const job = await ensemble.until(jobs.submit(1, { id: 'x', keptMs: 1e9 }))
+  return { jobs, job, worker, errors, result: () => ensemble.until(job.result(), 120_000) }
+}
+
+function decline(): never {
+  throw Object.assign(new RangeError('declined', { cause: new Error('no funds') }), { code: 'card_declined' })
+}
+
+const untilAborted = (signal: AbortSignal): Promise<never> =>
+  new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
+
+describe('the progress of a job with steps', () => {
+  test('continues after report() while a wait is pending', async (ensemble) => {
+    const pages: number[] = []
+    const work = async (run: JobRun): Promise<void> => {
+      for (const page of [0, 1, 2]) {
+        await run.step(`${page}`, () => pages.push(page))
+        await run.report(page)
+      }
+    }
+    await (await start(ensemble, (_, run) => Promise.race([work(run), run.waitFor('cancel')]))).result()
+    assert.deepEqual(pages, [0, 1, 2])
+  })
+
+  test('retries an inner step and the step around it, and reports both failures', async (ensemble) => {
+    let [inner, outer] = [0, 0]
+    const { result, errors } = await start(ensemble, (_, run) =>
+      run.step('outer', async () => {
+        await run.step('inner', () => ++inner === 1 && decline())
+        return ++outer === 1 ? decline() : 'done'
+      }),
+    )
+    assert.deepEqual([await result(), inner, outer, errors.length], ['done', 2, 2, 2])
+  })
+
+  test('frees the only slot for a child that a step waits for', async (ensemble, [a]) => {
+    const { result } = await start(ensemble, (value, run) =>
+      value === 2 ? 'child' : run.step('outer', () => run.child('c', a.jobs('orders'), 2)),
+    )
+    assert.equal(await result(), 'child')
+  })
+
+  test('is named by status(), for a suspended job and inside a step', async (ensemble) => {
+    const { job } = await start(ensemble, async (_, run) => {
+      await run.waitFor('first one')
+      await run.step('outer', () => run.waitFor('second'))
+    })
+    await ensemble.advance(100)
+    assert.deepEqual((await ensemble.until(job.status()))?.waitingFor, ['first one'])
+    await ensemble.until(job.send('first one'))
+    await ensemble.advance(2000)
+    assert.deepEqual((await ensemble.until(job.status()))?.waitingFor, ['second'])
+  })
+
+  test('is not held up by the loser of a race, even if it ignores its signal', async (ensemble) => {
+    let signal: AbortSignal | undefined
+    const hang = (step: { signal: AbortSignal }): Promise<never> => {
+      signal = step.signal
+      return new Promise(() => {})
+    }
+    const warnings = await warningsDuring(async () => {
+      const fn: JobFunction = (_, run) => Promise.race([run.step('ask', hang), run.sleep('s', 50).then(() => 'late')])
+      assert.equal(await (await start(ensemble, fn, { timeoutMs: 5000 })).result(), 'late')
+    })
+    assert.equal(signal?.aborted, true)
+    assert.match(`${warnings[0]?.message}`, /step "ask" .* is still running/)
+  })
+
+  test('includes a step that the function never awaits', async (ensemble) => {
+    let calls = 0
+    const { result } = await start(ensemble, (_, run) => void run.step('log', () => ++calls === 1 && decline()))
+    await result()
+    assert.equal(calls, 2)
+  })
+})
+
+describe('the start of a step', () => {
+  test('is left to another worker once the worker is closing', async (ensemble) => {
+    const started: number[] = []
+    const fn: JobFunction = async (_, run) => {
+      for (const turn of [0, 1, 2]) await run.step(`${turn}`, () => ensemble.sleep(started.push(turn) && 1000))
+    }
+    const { jobs, worker, result } = await start(ensemble, fn)
+    await ensemble.advance(700)
+    await ensemble.until(worker.close())
+    assert.deepEqual(started, [0])
+    await ensemble.until(jobs.work(fn))
+    await result()
+    assert.deepEqual(started, [0, 1, 2])
+  })
+
+  test('fails the job permanently if the history is full', async (ensemble, [a]) => {
+    let calls = 0
+    const { job, result, errors } = await start(ensemble, async (_, run) => {
+      await run.waitFor('go')
+      await run.step('mail', () => ++calls)
+    })
+    await ensemble.advance(100)
+    const [history] = (await ensemble.until(a.getChildren('/jobs/orders/steps'))).children
+    const create = (index: number) => ({ type: 'create', path: `/jobs/orders/steps/${history}/-${index}` }) as const
+    for (let left = historyNodesMax - 3; left > 0; left -= 1000)
+      await ensemble.until(a.multi(Array.from({ length: Math.min(left, 1000) }, (_, index) => create(left - index))))
+    await ensemble.until(job.send('go'))
+    await assert.rejects(result(), /has reached its limit/)
+    assert.deepEqual([calls, errors.length], [0, 1])
+  }).timeout(120_000)
+})
+
+describe('the attempts of a step', () => {
+  test('are not reset by a parallel branch, and leave the original error as the cause', async (ensemble) => {
+    let calls = 0
+    const { result } = await start(ensemble, async (_, run) => {
+      const sms = run.step('sms', () => ++calls && decline(), { attempts: 2 })
+      for (let page = 0; page < 10; page += 1) await run.step(`${page}`, () => ensemble.sleep(500))
+      return sms.catch(({ cause }) => [cause.name, cause.code, cause.cause.message, /decline /.test(cause.stack)])
+    })
+    assert.deepEqual([await result(), calls], [['RangeError', 'card_declined', 'no funds', true], 2])
+  })
+
+  test('do not hold up Promise.any() or an event', async (ensemble) => {
+    const { job, result } = await start(ensemble, async (_, run) => {
+      const failing = (): never => {
+        run.retryInMs = 3_600_000
+        return decline()
+      }
+      const rate = await Promise.any([run.step('primary', failing), run.step('fallback', () => 1.08)])
+      return [rate, await run.waitFor('go')]
+    })
+    await ensemble.advance(1000)
+    await ensemble.until(job.send('go'))
+    assert.deepEqual(await result(), [1.08, true])
+  })
+
+  for (const attempts of [1, 2]) {
+    const saga = (effects: string[]) => async (_: unknown, run: JobRun) => {
+      await run.step('book', (step) => effects.push('book') && untilAborted(step.signal)).catch(() => {})
+      await run.step('refund', () => effects.push('refund'))
+    }
+    const expected = [...Array.from({ length: attempts }, () => 'book'), 'refund']
+
+    test(`include timeouts, with ${attempts} allowed`, async (ensemble) => {
+      const effects: string[] = []
+      await (await start(ensemble, saga(effects), { attempts, timeoutMs: 500 })).result()
+      assert.deepEqual(effects, expected)
+    })
+
+    test(`include crashes, with ${attempts} allowed`, async (ensemble, [first]) => {
+      const effects: string[] = []
+      await start(ensemble, saga(effects), { attempts })
+      let coord = first
+      for (let crashes = 0; crashes < attempts; crashes += 1) {
+        while (effects.length <= crashes) await ensemble.advance(500)
+        await ensemble.advance(500)
+        ensemble.crash(coord)
+        coord = (await ensemble.restart(coord)) as typeof first
+        const worker = await ensemble.until(coord.jobs('orders').work(saga(effects), { attempts }))
+        worker.on('failed', () => {})
+      }
+      await ensemble.until(coord.jobs('orders').job('x').result(), 120_000)
+      assert.deepEqual(effects, expected)
+    })
+  }
+
+  test('start again after retry() if nobody caught the failure, or if the step is named', async (ensemble) => {
+    let isDown = true
+    const flaky = (): string => (isDown ? decline() : 'ok')
+    const { job, result } = await start(ensemble, async (_, run) => {
+      const uncaught = run.step('uncaught', flaky, { attempts: 1 })
+      const caught = await run.step('caught', flaky, { attempts: 1 }).catch(() => 'failed')
+      await run.step('later', () => {})
+      const both = `${await uncaught} ${caught}`
+      if (caught === 'ok') return both
+      run.retryInMs = Number.POSITIVE_INFINITY
+      throw new Error(both)
+    })
+    await assert.rejects(result(), /step "uncaught" failed/)
+    isDown = false
+    await ensemble.until(job.retry())
+    await assert.rejects(result(), /ok failed/)
+    await assert.rejects(ensemble.until(job.retry({ step: 'later' })), /has no failed step "later"/)
+    await ensemble.until(job.retry({ step: 'caught' }))
+    assert.equal(await result(), 'ok ok')
+  })
+})
+
+describe('an event', () => {
+  test('is true without a value, even from a client that sends no bytes', async (ensemble) => {
+    const { job, result } = await start(ensemble, (_, run) => Promise.all([run.waitFor('a'), run.waitFor('b')]))
+    await ensemble.until(Promise.all([job.send('a'), job.sendBytes('b', undefined)]))
+    assert.deepEqual(await result(), [true, true])
+  })
+
+  test('is rejected after its deadline although no worker has recorded the timeout', async (ensemble) => {
+    const { jobs, job, result } = await start(ensemble, (_, run) => run.waitFor('code', { timeoutMs: 1000 }))
+    await ensemble.advance(100)
+    await ensemble.until(jobs.pause())
+    await ensemble.advance(2000)
+    assert.equal(await ensemble.until(job.send('code', 1)), false)
+    await ensemble.until(jobs.resume())
+    assert.equal(await result(), undefined)
+  })
+
+  for (const during of ['invoice', 'renew'])
+    test(`reaches the next round if it is unread, when sent during the step ${during}`, async (ensemble, [a]) => {
+      const jobs = a.jobs('orders')
+      const { job, result } = await start(ensemble, async (round, run) => {
+        if (round === 2) return [await run.waitFor('cancel'), (await run.waitFor('tick', { timeoutMs: 9 })) ?? 'none']
+        await run.waitFor('tick')
+        await Promise.race([run.waitFor('cancel'), run.sleep('month', 50)])
+        for (const name of ['invoice', 'renew'])
+          await run.step(name, async () => {
+            if (name === during) await jobs.job('x').send('cancel', 'now')
+            await ensemble.sleep(50)
+            if (name === 'renew') await jobs.submit(2, { id: 'x', replace: true })
+          })
+        return undefined
+      })
+      await ensemble.until(job.send('tick'))
+      assert.deepEqual(await result(), ['now', 'none'])
+    })
+
+  it("from an operator must be JSON if the job's value or its worker is", () => {
+    const number = new TextEncoder().encode('42')
+    assert.throws(() => encodedLike(number, 'yes'), /must be JSON/)
+    assert.throws(() => encodedLike(undefined, 'yes', 'json'), /must be JSON/)
+    assert.equal(new TextDecoder().decode(encodedLike(number, 'yes', 'utf8')), 'yes')
+  })
+})
+
+describe('a recorded call', () => {
+  test('is replayed although its arguments have become invalid', async (ensemble, [a]) => {
+    await ensemble.until(a.jobs('parcels').work((value) => value))
+    const { result, errors } = await start(ensemble, async (_, run) => {
+      const ms = run.attempt === 1 ? 10.5 : Number.NaN
+      const all = await Promise.all([
+        run.sleep('nap', ms),
+        run.waitFor('code', { timeoutMs: ms }),
+        run.child('c', a.jobs('parcels'), ms),
+        run.sleep('overdue', -ms),
+      ])
+      return all[2]
+    })
+    assert.deepEqual([await result(), errors], [10.5, []])
+  })
+})
+
+describe('a loop of short waits', () => {
+  test('is replayed only in its first rounds, whatever timeoutMs is', async (ensemble, [a]) => {
+    await ensemble.until(a.jobs('parcels').work(() => ensemble.sleep(300)))
+    let runs = 0
+    const loop: JobFunction = async (_, run) => {
+      runs += 1
+      for (let round = 0; round < 30; round += 1) {
+        await run.sleep(`sleep ${round}`, 300)
+        await run.child(`child ${round}`, a.jobs('parcels'), round)
+      }
+    }
+    const { result, errors } = await start(ensemble, loop, { timeoutMs: 200 })
+    await result()
+    assert.deepEqual([runs, errors], [5, []])
+  })
+
+  for (const options of [{ capacity: 1 }, { capacity: 2, runningMax: 1 }])
+    test(`frees its slot for another job with ${JSON.stringify(options)}`, async (ensemble) => {
+      const loop: JobFunction = async (value, run) => {
+        for (let round = 0; value === 1; round += 1) await run.sleep(`${round}`, round < 8 ? 10 : 20_000)
+      }
+      const { jobs, job } = await start(ensemble, loop, options)
+      await ensemble.advance(3000)
+      const { state, waitingFor } = (await ensemble.until(job.status())) ?? {}
+      assert.deepEqual([state, waitingFor], ['running', ['8']])
+      await ensemble.until((await ensemble.until(jobs.submit(2))).result(), 1000)
+    })
+})
