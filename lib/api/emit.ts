@@ -43,14 +43,7 @@ export function emitFailure(
 }
 
 /** Emits a warning for a background error that no caller or listener would otherwise see. */
-export function warnOf(code: WarningCode, description: string, error: unknown): void
-export function warnOf(description: string, error: unknown): void
-export function warnOf(...args: [string, unknown, unknown?]): void {
-  const [code, description, error] = (args.length === 3 ? args : ['COORD_WARN_RETRYING', ...args]) as [
-    WarningCode,
-    string,
-    unknown,
-  ]
+export function warnOf(code: WarningCode, description: string, error: unknown): void {
   emitWarning(code, description, stackOfError(error, detailLengthMax) ?? textOfError(error))
 }
 

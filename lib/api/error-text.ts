@@ -25,7 +25,7 @@ const isError = (value: unknown): value is ErrorLike =>
 function headlineOf(value: unknown): string {
   if (typeof value !== 'object' || value === null || isError(value)) return String(value)
   const { toString: convert } = value as { readonly toString?: unknown }
-  const text = typeof convert === 'function' && !Array.isArray(value) ? String(value) : '[object'
+  const text = typeof convert === 'function' && !Array.isArray(value) ? String(convert.call(value)) : '[object'
   return text.startsWith('[object') ? describeValue(value) : text
 }
 

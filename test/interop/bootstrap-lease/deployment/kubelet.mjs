@@ -14,13 +14,12 @@ import { freePorts } from '../../../support/free-ports.ts'
 
 export const httpGet = ({ ip, ports }, path, timeoutMs) =>
   new Promise((resolve) => {
-    get(
-      { host: ip, port: ports.http, path, agent: false, signal: AbortSignal.timeout(timeoutMs) },
-      async (response) => {
-        const chunks = await response.toArray().catch(() => [])
-        resolve({ status: response.statusCode, body: Buffer.concat(chunks).toString().trim() })
-      },
-    ).on('error', (error) => resolve({ status: 0, body: error.code }))
+    get({ host: ip, port: ports.http, path, agent: false, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
+      const reading = response.toArray().catch(() => [])
+      resolve(
+        reading.then((chunks) => ({ status: response.statusCode, body: Buffer.concat(chunks).toString().trim() })),
+      )
+    }).on('error', (error) => resolve({ status: 0, body: error.code }))
   })
 
 export async function startKubelet({ api, ca, port }, { directory, image }) {
