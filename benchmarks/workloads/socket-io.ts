@@ -51,8 +51,10 @@ async function startFleet(
   return { name, servers, clients, redisServer }
 }
 
+const batching = { batchMs: 40 }
+
 /** Starts three members, which keep their logs in `folder`, or in memory without it. */
-async function startMembers(name: string, folder: string | undefined, adapterOptions: object = {}): Promise<Fleet> {
+async function startMembers(name: string, folder: string | undefined, adapterOptions = batching): Promise<Fleet> {
   const ports = await freePorts(serverCount)
   const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
   return startFleet(name, 'embedded', (index) => ({
@@ -116,7 +118,10 @@ async function measure({ seconds, windows, warmUpSeconds, smoke, progress }: Set
   if (!smoke)
     fleets.push(
       await startMembers('embedded-coord, three members on disk', folder),
-      await startFleet('embedded-coord, a shared member', 'embedded', () => ({ options: { share } })),
+      await startFleet('embedded-coord, a shared member', 'embedded', () => ({
+        options: { share },
+        adapterOptions: batching,
+      })),
       await startMembers('embedded-coord, three members in memory, batchMs 0', undefined, { batchMs: 0 }),
       ...(await startRedis(folder)),
     )
