@@ -1,6 +1,8 @@
 /** Tests the browser bundle of `embedded-coord/client`. */
+
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { bundleClient } from '../../../../adapters/clients/browser/bundle.ts'
@@ -34,7 +36,12 @@ describe('the browser client', () => {
       [],
     )
     const bytes = files.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0)
-    assert.ok(bytes < 115 * KiB, `${bytes} bytes with gzip`)
+    const [, documented] =
+      /roughly (\d+) KiB with gzip/.exec(readFileSync('docs/guides/remote-clients.md', 'utf8')) ?? []
+    assert.ok(
+      Math.abs(bytes / KiB / Number(documented) - 1) < 0.05,
+      `the manual is out of date: ${bytes} bytes with gzip`,
+    )
   })
 
   it('provides an event emitter that behaves like Node’s EventEmitter', () => {
