@@ -330,6 +330,22 @@ describe('web sessions', function () {
         })
     })
 
+  it('`compareAndSet` replaces only an existing session of the expected generation', async () => {
+    const store = ourStore()
+    const replace = (expected: string, generation: string): Promise<unknown> =>
+      ask((tell) => store.compareAndSet('id', expected, { __fastifySessionMetadata: { generation } }, tell))
+    await assert.rejects(replace('id', 'first'), { code: 'ENOENT' })
+    await ask((tell) => store.set('id', {}, tell))
+    const outcomes = await Promise.allSettled([replace('id', 'first'), replace('id', 'second')])
+    assert.deepEqual(
+      outcomes.map(({ status }) => status),
+      ['fulfilled', 'rejected'],
+    )
+    await replace('first', 'third')
+    await ask((tell) => store.destroy('id', tell))
+    await assert.rejects(replace('third', 'fourth'), { code: 'ENOENT' })
+  })
+
   describe('compared with connect-redis', () => {
     const client = useRedisClient(() => packages().createClient)
     const theirStore = (options: object = {}): InstanceType<Packages['RedisStore']> =>
@@ -337,10 +353,10 @@ describe('web sessions', function () {
 
     for (const [title, [steps, theirs, here = theirs, options]] of Object.entries(lines))
       it(title, async () => {
-        for (const listen of [listenWithExpress, listenWithFastify]) {
-          assert.deepEqual(await steps(await openSite(listen, theirStore(), options)), theirs)
+        // @fastify/session rejects connect-redis, which has no `compareAndSet`.
+        assert.deepEqual(await steps(await openSite(listenWithExpress, theirStore(), options)), theirs)
+        for (const listen of [listenWithExpress, listenWithFastify])
           assert.deepEqual(await steps(await openSite(listen, ourStore(), options)), here)
-        }
       })
 
     it('`await store.length()`', async () => {
