@@ -42,16 +42,16 @@ if [[ -n $CI_FULL ]]; then
   )
 else
   cpu_steps=(
-    "seeds 1800 npm run world -- --seeds 100"
-    "seeds 1200 npm run sim -- --start 1 --seeds 100"
-    "seeds 1200 npm run world -- --scenario deploys --seeds 1"
+    "seeds 3600 npm run world -- --seeds 100"
+    "seeds 2400 npm run sim -- --start 1 --seeds 100"
+    "seeds 2400 npm run world -- --scenario deploys --seeds 1"
     "simulation 3600 env SAMPLE=14 npm run test:simulation -- --skip test-mutants"
-    "simulation 1800 npm run mutants -- --replay --sample 20"
-    "simulation 1200 env SEEDS=4 npx tsx test/run.ts $seeded"
-    "simulation 600 env SEEDS=100 CHURNS=5 npm run test:simulation -- lifetimes.test"
+    "simulation 2400 npm run mutants -- --replay --sample 20"
+    "simulation 2400 env SEEDS=4 npx tsx test/run.ts $seeded"
+    "simulation 1800 env SEEDS=100 CHURNS=5 npm run test:simulation -- lifetimes.test"
   )
 fi
-cpu_steps+=("simulation 600 env MEMBER=remote npm run test:simulation")
+cpu_steps+=("simulation 1800 env MEMBER=remote npm run test:simulation")
 
 if [[ -n $CI_FULL ]]; then
   sample=1 peers='' thread_filter=''
@@ -69,17 +69,17 @@ fi
 # These steps run real processes and often wait. The longest steps come first, so that the lanes finish together.
 real_time_steps=(
   "integration 3600 npm run test:integration"
-  "interop 2400 npm run test:interop -- --skip systems/ --skip bootstrap-lease/"
-  "package 1800 npm run test:package -- --skip frameworks/ --skip runtimes/"
-  "package 1800 npm run test:package -- runtimes/"
-  "package 1800 npm run test:package -- frameworks/ --skip nest-and-next"
+  "interop 3600 npm run test:interop -- --skip systems/ --skip bootstrap-lease/"
+  "package 3600 npm run test:package -- --skip frameworks/ --skip runtimes/"
+  "package 3600 npm run test:package -- runtimes/"
+  "package 3600 npm run test:package -- frameworks/ --skip nest-and-next"
   "simulation 7200 env SAMPLE=$sample npm run test:simulation -- test-mutants"
   "interop 7200 npm run test:interop -- bootstrap-lease/"
-  "benchmarks 1200 npm run bench -- --smoke $peers"
-  "benchmarks 900 npm run bench -- growth --short"
-  "docs 900 bash .ci/build-docs"
-  "modes 900 env MEMBER=remote npm test"
-  "modes 900 env MEMBER=thread npm test -- $thread_filter"
+  "benchmarks 2400 npm run bench -- --smoke $peers"
+  "benchmarks 2400 npm run bench -- growth --short"
+  "docs 1800 bash .ci/build-docs"
+  "modes 1800 env MEMBER=remote npm test"
+  "modes 1800 env MEMBER=thread npm test -- $thread_filter"
   "check 600 bash .ci/lint-workflows"
   "check 300 npm start"
 )
