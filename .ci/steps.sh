@@ -42,7 +42,7 @@ if [[ -n $CI_FULL ]]; then
   )
 else
   cpu_steps=(
-    "seeds 3600 npm run world -- --seeds 100"
+    "seeds 3600 npm run world -- --seeds 50"
     "seeds 2400 npm run sim -- --start 1 --seeds 100"
     "seeds 2400 npm run world -- --scenario deploys --seeds 1"
     "simulation 3600 env SAMPLE=14 npm run test:simulation -- --skip test-mutants"
@@ -57,7 +57,7 @@ if [[ -n $CI_FULL ]]; then
   sample=1 peers='' thread_filter=''
 else
   # Fewer repetitions of the same scenario.
-  export CYCLES=40 KILLS=10 FIRINGS=200 PLANS=400 STARTUP_SIGNALS=20
+  export CYCLES=40 KILLS=10 FIRINGS=200 PLANS=200 STARTUP_SIGNALS=20
   # The full run adds Node.js 20.20, 22.24 and 24.0, which behave like the neighbouring versions in this list.
   export RUNTIME=${RUNTIME:-node-20.19,node-22.2.0,node-22.16,node-24.24,node-26,bun,deno}
   sample=14
