@@ -10,7 +10,7 @@ const probeIntervalMs = 5
 export class StallError extends Error {}
 
 /**
- * Runs `attempt`, and repeats it only if it fails after a measured stall: this process's event loop stood still for
+ * Runs `attempt`, and repeats it only if it fails after a measured stall: this process's event loop was blocked for
  * `stallMs`, or the attempt throws a `StallError`. Any other failure, and that of the third attempt, fails the test.
  * Choose `stallMs` well above ordinary jitter, and below the margin of the timeout under test.
  */
