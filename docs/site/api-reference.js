@@ -3,7 +3,9 @@
 import { join, relative } from 'node:path'
 // biome-ignore lint/correctness/noUndeclaredDependencies: the site already needs the repository's own packages.
 import { tsImport } from 'tsx/esm/api'
-import { Application, Converter, ReflectionKind } from 'typedoc'
+import { Application, Comment, CommentTag, Converter, ReflectionKind } from 'typedoc'
+import { classGuides, readClassGuide } from './class-guides.js'
+
 import { generated, root } from './repository.js'
 
 const { listEntryPoints } = await tsImport('../../scripts/entry-points.ts', import.meta.url)
@@ -21,6 +23,20 @@ function resolveLinksAcrossEntryPoints(project) {
     if (comment === undefined) continue
     for (const part of [...comment.summary, ...comment.blockTags.flatMap(({ content }) => content)])
       if (part.tag === '@link') part.target ??= exported(part.text)
+  }
+}
+
+/** Adds a link to its guide and an example to the comment of each main class. */
+function addGuides(project) {
+  const types = project.getReflectionsByKind(ReflectionKind.ClassOrInterface)
+  for (const name of classGuides.keys()) {
+    const type = types.find((candidate) => candidate.name === name)
+    if (type === undefined) throw new Error(`class-guides.js lists ${name}, which the package does not export`)
+    const { link, example } = readClassGuide(name)
+    type.comment ??= new Comment()
+    type.comment.summary.push({ kind: 'text', text: `\n\nGuide: ${link}` })
+    if (type.comment.getTag('@example') === undefined)
+      type.comment.blockTags.push(new CommentTag('@example', [{ kind: 'code', text: example }]))
   }
 }
 
@@ -53,6 +69,7 @@ export async function writeApiReference() {
   const project = await app.convert()
   if (project === undefined) throw new Error('TypeDoc could not read the library')
   resolveLinksAcrossEntryPoints(project)
+  addGuides(project)
   app.validate(project)
   await app.generateOutputs(project)
   if (app.logger.hasErrors() || app.logger.hasWarnings()) throw new Error('TypeDoc reported problems; see above')
