@@ -8,6 +8,7 @@ for (const [page, count] of [
   ['docs/operations/systemd.md', 1],
   ['docs/operations/kubernetes.md', 1],
   ['docs/operations/docker-compose.md', 1],
+  ['docs/operations/proxies.md', 1],
 ] as const)
   describe(page, () => {
     const blocks = [...textOf(page).matchAll(/\]\((\.\.\/\.\.\/examples\/[^)]+)\):\n\n```\w+\n(.*?)^```$/gms)]

@@ -1,4 +1,4 @@
-/** docs/reference/commands.md documents every field that `--json` prints and that the dashboard receives. */
+/** docs/reference/json-output.md documents every field that `--json` prints and that the dashboard receives. */
 import assert from 'node:assert/strict'
 import { run } from '../../../adapters/cli/run.ts'
 import { serveOperatorPage } from '../../../adapters/operator/index.ts'
@@ -15,8 +15,7 @@ type Fields = ReadonlyMap<string, boolean>
  * output.
  */
 function documented(): ReadonlyMap<string, Fields> {
-  const [, section = ''] = textOf('docs/reference/commands.md').split('## JSON output\n')
-  const rows = section.split('\n## ')[0]?.matchAll(/^\| (`.*`) \| (`.*`) \|$/gm) ?? []
+  const rows = textOf('docs/reference/json-output.md').matchAll(/^\| (`.*`) \| (`.*`) \|$/gm)
   const codesIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
   return new Map(
     [...rows].flatMap(([, objects, fields]) => {
