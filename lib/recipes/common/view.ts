@@ -34,7 +34,7 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
     return this.context.state !== 'connected' || this.source.isBehind
   }
 
-  /** @internal Loads the initial state and resolves with this view. Closes the view on failure. */
+  /** @internal Waits for a quorum, loads the initial state and resolves with this view. Closes the view on failure. */
   async start(signal: AbortSignal | undefined): Promise<this> {
     this.#disown = this.context.own(this)
     try {

@@ -215,10 +215,8 @@ describe('the public API without a quorum', () => {
   it('marks caches and watchers as stale', async () =>
     assert.deepEqual(await answersTo(stale, 30_000), allOf(stale, true)))
 
-  it('rejects every call within one request timeout, regardless of queueing and of when the outage began', async () => {
+  it('rejects every short call within one request timeout, regardless of queueing and of when the outage began', async () => {
     const calls: Readonly<Record<string, (a: Coord<unknown>) => Promise<unknown>>> = {
-      'Cache of one node': (a) => a.cache('/value'),
-      'Cache of a tree': (a) => a.treeCache('/values'),
       'Client.lockStatus': (a) => a.lockStatus('/held'),
       'Counter.add': (a) => a.counter('/count').add(1),
       'Jobs.submit': (a) => a.jobs('mails').submit(1),

@@ -93,17 +93,19 @@ describe('several watchers of one group in a process', () => {
     assert.deepEqual(late.members, crew[3]?.members)
   })
 
-  it('time out independently when they are created while there is no quorum', async () => {
+  it('are cancelled independently when they are created while there is no quorum', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, sessionTimeoutMs: 60_000 })
     const [a, b, c] = ensemble.coords
     const group = a.group('/group')
     await ensemble.until(group.watch())
     ensemble.partition([a], [b, c])
     await ensemble.advance(4_000)
-    const early = assert.rejects(group.watch(), { code: 'COORD_NO_QUORUM' })
+    const abort = new AbortController()
+    const early = assert.rejects(group.watch({ signal: abort.signal }), { code: 'ABORT_ERR' })
     await ensemble.advance(9_000)
     const late = group.watch()
     await ensemble.advance(2_000)
+    abort.abort()
     ensemble.heal()
     await ensemble.until(Promise.all([early, late]))
   })
