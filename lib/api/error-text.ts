@@ -12,6 +12,7 @@ const stackLengthMax = 2000
 
 interface ErrorLike {
   readonly message: string
+  readonly code?: unknown
   readonly stack?: unknown
   readonly cause?: unknown
   readonly errors?: unknown
@@ -31,8 +32,16 @@ function headlineOf(value: unknown): string {
 
 const partsOf = ({ errors }: ErrorLike): readonly unknown[] => (Array.isArray(errors) ? errors : [])
 
+/** Appends an error's `code` to a text that does not mention it yet. Often only the code identifies a cause. */
+function appendCode(text: string, value: unknown): string {
+  const code = isError(value) ? value.code : undefined
+  return (typeof code === 'string' || typeof code === 'number') && !text.includes(`${code}`)
+    ? `${text} (${code})`
+    : text
+}
+
 function describe(value: unknown, seen: Set<unknown>): string {
-  const headline = headlineOf(value)
+  const headline = seen.size === 0 ? headlineOf(value) : appendCode(headlineOf(value), value)
   if (!isError(value)) return headline
   seen.add(value)
   const parts = partsOf(value)
@@ -47,9 +56,9 @@ function describe(value: unknown, seen: Set<unknown>): string {
   if (cause === undefined || seen.has(cause) || seen.size >= errorsMax) return text
   const reason = describe(cause, seen)
   // Many wrappers already quote the message of their cause.
-  const isQuoted =
-    isError(cause) && cause.message !== '' && reason === headlineOf(cause) && text.includes(cause.message)
-  return isQuoted || text.includes(reason) ? text : `${text}, caused by ${reason}`
+  const isQuoted = isError(cause) && cause.message !== '' && text.includes(cause.message)
+  if (isQuoted && reason === appendCode(headlineOf(cause), cause)) return appendCode(text, cause)
+  return text.includes(reason) ? text : `${text}, caused by ${reason}`
 }
 
 /** Describes a thrown value, followed by its `errors` and its `cause`. Never throws. */

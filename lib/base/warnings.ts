@@ -3,7 +3,6 @@
  * describes each code, and a test keeps the two lists in sync.
  */
 import { printWarning } from './ambient.ts'
-import { callListener } from './call-listener.ts'
 import { oneLine, shown } from './foreign-text.ts'
 
 /** Identifies the kind of a warning. A code keeps its meaning in later releases, whereas messages may be reworded. */
@@ -67,7 +66,7 @@ const globals = globalThis as { [handlerKey]?: ((warning: Warning) => void) | un
 
 /**
  * Sends all of the library's warnings in this process to `handler`, instead of printing them. Pass undefined to print
- * them again.
+ * them again. If the handler throws or rejects, the warning is printed together with the handler's error.
  * @example
  * ```ts
  * setWarningHandler(({ message, ...fields }) => logger.warn(fields, message))
@@ -83,6 +82,18 @@ export function setWarningHandler(handler: ((warning: Warning) => void) | undefi
 export function emitWarning(code: WarningCode, text: string, detail?: string): void {
   const message = oneLine(text)
   const handler = globals[handlerKey]
-  if (handler === undefined) printWarning(code, message, detail)
-  else callListener(handler, detail === undefined ? { code, message } : { code, message, detail })
+  if (handler === undefined) {
+    printWarning(code, message, detail)
+    return
+  }
+  // A broken logger must neither lose the warning nor end the process, which may be the last member of a quorum.
+  const printInstead = (error: unknown): void => {
+    const failure = `The warning handler failed: ${error instanceof Error ? (error.stack ?? error.message) : 'it threw a value that is not an Error'}`
+    printWarning(code, message, detail === undefined ? failure : `${detail}\n${failure}`)
+  }
+  try {
+    Promise.resolve(handler(detail === undefined ? { code, message } : { code, message, detail })).catch(printInstead)
+  } catch (error) {
+    printInstead(error)
+  }
 }

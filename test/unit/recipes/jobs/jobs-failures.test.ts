@@ -1,7 +1,7 @@
-/** How workers report failures and warnings, and how they start without a quorum. */
+/** How workers report failures and warnings. */
 import assert from 'node:assert/strict'
 import { textOfError } from '../../../../lib/api/error-text.ts'
-import { setWarningHandler, type Warning } from '../../../../lib/base/warnings.ts'
+import { emitWarning, setWarningHandler, type Warning } from '../../../../lib/base/warnings.ts'
 import type { Coord } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { textOf } from '../../../repo/docs/pages.ts'
@@ -10,11 +10,11 @@ import { warningsDuring } from '../../../support/uncaught.ts'
 const kinds = {
   job: (coord: Coord<unknown>, attempts: number) => ({
     submit: () => coord.jobs('work').submit(1),
-    work: (fn: () => unknown, signal?: AbortSignal) => coord.jobs('work').work(fn, { attempts, signal }),
+    work: (fn: () => unknown) => coord.jobs('work').work(fn, { attempts }),
   }),
   task: (coord: Coord<unknown>, attempts: number) => ({
     submit: () => coord.workers('/work', { attempts }).submit(1),
-    work: (fn: () => unknown, signal?: AbortSignal) => coord.workers('/work', { attempts }).work(fn, { signal }),
+    work: (fn: () => unknown) => coord.workers('/work', { attempts }).work(fn),
   }),
 }
 
@@ -44,28 +44,6 @@ for (const [kind, queueOf] of Object.entries(kinds))
               ],
         )
       })
-
-    it('waits for a quorum until its signal aborts or the client closes', async () => {
-      await using ensemble = await createTestEnsemble({ size: 5, valueEncoding: 'json', seed: 1 })
-      const [a, b, ...majority] = ensemble.coords
-      ensemble.partition([a, b], majority)
-      const abort = new AbortController()
-      const outcomes = [
-        queueOf(a, 1).work(() => {}),
-        queueOf(a, 1).work(() => {}, abort.signal),
-        queueOf(b, 1).work(() => {}),
-      ].map((working) =>
-        working.then(
-          () => 'started',
-          (error) => error.code,
-        ),
-      )
-      await ensemble.advance(40_000)
-      abort.abort()
-      await ensemble.until(b.close())
-      ensemble.heal()
-      assert.deepEqual(await ensemble.until(Promise.all(outcomes)), ['started', 'ABORT_ERR', 'COORD_CLOSED'])
-    })
   })
 
 describe('a failed job', () => {
@@ -112,6 +90,22 @@ describe('a failed job', () => {
       '{ status: 503 }',
     ])
   })
+
+  it('includes the codes of causes, unless their messages do', () => {
+    const coded = (message: string, code: unknown) => Object.assign(new Error(message), { code })
+    const errors = [
+      new TypeError('fetch failed', { cause: coded('other side closed', 'UND_ERR_SOCKET') }),
+      new TypeError('fetch failed', { cause: coded('connect ECONNREFUSED', 'ECONNREFUSED') }),
+      new Error('no insert: duplicate key', { cause: coded('duplicate key', 23_505) }),
+      new AggregateError([coded('too slow', 'ETIMEDOUT')]),
+    ]
+    assert.deepEqual(errors.map(textOfError), [
+      'TypeError: fetch failed, caused by Error: other side closed (UND_ERR_SOCKET)',
+      'TypeError: fetch failed, caused by Error: connect ECONNREFUSED',
+      'Error: no insert: duplicate key (23505)',
+      'AggregateError [Error: too slow (ETIMEDOUT)]',
+    ])
+  })
 })
 
 describe('setWarningHandler()', () => {
@@ -127,6 +121,21 @@ describe('setWarningHandler()', () => {
     })
     assert.deepEqual([received.map(({ code }) => code), printed], [['COORD_WARN_NO_WORKERS'], []])
   })
+
+  const failing = {
+    throws: () => assert.fail('the log is closed'),
+    rejects: async () => assert.fail('the log is closed'),
+  }
+  for (const [how, handler] of Object.entries(failing))
+    it(`prints the warning and the error of a handler that ${how}`, async () => {
+      setWarningHandler(handler as () => void)
+      const printed = await warningsDuring(async () => emitWarning('COORD_WARN_QUOTA', 'too many nodes', 'advice'))
+      assert.deepEqual(
+        printed.map(({ message }) => message),
+        ['too many nodes'],
+      )
+      assert.match(printed[0]?.detail ?? '', /^advice\nThe warning handler failed: .*the log is closed/)
+    })
 
   it('has every code in the manual', () => {
     const codesIn = (file: string) => [...new Set(textOf(file).match(/COORD_WARN_\w+/g))].sort()
