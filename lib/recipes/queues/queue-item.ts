@@ -3,6 +3,7 @@ import { checkOptions } from '../../api/checks.ts'
 import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
+  consumerContextOf,
   type HandleOptions,
   handleOptions,
   isClosed,
@@ -29,10 +30,11 @@ export interface ItemClaim {
   readonly token: bigint
 }
 
-/** The id, delivery count and lazily decoded value of an item. */
+/** The id, delivery counts and lazily decoded value of an item. */
 export interface ItemContent<V> {
   readonly id: string
   readonly attempt: number
+  readonly failures: number
   readonly decode: () => V
 }
 
@@ -42,6 +44,11 @@ export class QueueItem<V> extends Lock {
   readonly id: string
   /** The delivery count, starting at 1. It is higher if a previous consumer died or released the item. */
   readonly attempt: number
+  /**
+   * The number of earlier deliveries that failed, because the consumer died, lost its session or released the item.
+   * Unlike `attempt`, it omits the deliveries that were interrupted by closing the client.
+   */
+  readonly failures: number
   readonly #context: RecipeContext
   readonly #paths: QueuePaths
   readonly #claim: ItemClaim
@@ -49,13 +56,17 @@ export class QueueItem<V> extends Lock {
   #finished: Promise<void> | undefined
 
   /** @internal */
-  constructor(context: RecipeContext, paths: QueuePaths, claim: ItemClaim, { id, attempt, decode }: ItemContent<V>) {
-    super(context, { ...claim, leave: () => releaseClaim(context, paths, claim) })
+  constructor(context: RecipeContext, paths: QueuePaths, claim: ItemClaim, content: ItemContent<V>) {
+    const leave = (): Promise<void> =>
+      isClosed(consumerContextOf(context)) ? withdrawClaim(context, paths, claim) : releaseClaim(context, paths, claim)
+    super(context, { ...claim, leave })
+    const { id, attempt, failures, decode } = content
     this.#context = context
     this.#paths = paths
     this.#claim = claim
     this.id = id
     this.attempt = attempt
+    this.failures = failures
     this.#decode = decode
   }
 
@@ -93,8 +104,10 @@ export class QueueItem<V> extends Lock {
   }
 
   /** @internal */
-  override finishWork({ limit }: DrainSignals): Promise<void> {
-    return untilLimit(new Promise<void>((resolve) => this.afterEnd(this.#context.clock, resolve)), limit)
+  override async finishWork({ limit }: DrainSignals): Promise<void> {
+    await untilLimit(new Promise<void>((resolve) => this.afterEnd(this.#context.clock, resolve)), limit)
+    // Release the item before the session closes, or the delivery would count as a failure.
+    await this.release()
   }
 
   /** Returns a JSON-safe summary for logging, including the item's id and attempt. */
@@ -138,6 +151,19 @@ function untake({ taken }: QueuePaths, { path, name }: ItemClaim) {
     { type: 'delete', path },
     { type: 'delete', path: below(taken, name) },
   ] as const
+}
+
+/** Like `releaseClaim`, but the delivery does not count as a failure (`countFailures`). Never rejects. */
+export async function withdrawClaim(context: RecipeContext, paths: QueuePaths, claim: ItemClaim): Promise<void> {
+  const { session, path, token, name } = claim
+  const item = below(paths.items, name)
+  const { outcome } = await retryThroughOutages(context, session, async () => {
+    const { data, stat } = await session.getData(item)
+    const rewrite = { type: 'setData', path: item, data, version: stat.version } as const
+    await session.multi([...untake(paths, claim), rewrite], { ifHeld: { path, token } })
+  })
+  // The consumer may lack write permission on the item.
+  if (outcome === 'refused') await releaseClaim(context, paths, claim)
 }
 
 /**

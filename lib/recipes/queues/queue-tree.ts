@@ -80,3 +80,11 @@ export function itemOf(id: string): { readonly name: string; readonly czxid: big
 export function attemptsOf({ cversion }: Pick<Stat, 'cversion'>): number {
   return Math.ceil(cversion / 2)
 }
+
+/**
+ * Counts the earlier deliveries of a taken item that failed. A delivery that ends through no fault of the item rewrites
+ * the item's node, so `version` counts the others. A crash writes nothing, and therefore counts as a failure.
+ */
+export function countFailures(stat: Pick<Stat, 'cversion' | 'version'>): number {
+  return Math.max(0, attemptsOf(stat) - 1 - stat.version)
+}

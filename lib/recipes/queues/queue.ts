@@ -35,10 +35,11 @@ import { waitForItem } from '../locks/wait-diagnostics.ts'
 import { claimOnce, flushWrites, takeOrWait, type WaiterNode } from '../locks/wait-queue.ts'
 import { moveDue, putDelayed } from './delayed-items.ts'
 import { listFree, withFront } from './queue-front.ts'
-import { type ItemClaim, QueueItem, releaseClaim } from './queue-item.ts'
+import { type ItemClaim, QueueItem, withdrawClaim } from './queue-item.ts'
 import {
   attemptsOf,
   claimOn,
+  countFailures,
   delayedOf,
   isDelayed,
   isItem,
@@ -284,7 +285,7 @@ export class Queue<V> {
       await flushWrites(session)
       const { data, stat } = await session.getData(path)
       if (fromJson(data) === nonce)
-        await releaseClaim(this.#context, this.#paths, { name, session, path, token: stat.czxid })
+        await withdrawClaim(this.#context, this.#paths, { name, session, path, token: stat.czxid })
     })
   }
 
@@ -300,11 +301,12 @@ export class Queue<V> {
       const item = new QueueItem(this.#context, this.#paths, claim, {
         id: itemIdOf(name, stat.czxid),
         attempt: attemptsOf(stat),
+        failures: countFailures(stat),
         decode: () => decodeValue(this.#context.codec, data, path) as V,
       })
       return (await item.confirm(signal)) ? item : undefined
     } catch (error) {
-      void releaseClaim(this.#context, this.#paths, claim)
+      void withdrawClaim(this.#context, this.#paths, claim)
       const isGone = isOutage(error) || hasCode(error, 'COORD_NO_NODE')
       if (isGone && signal?.aborted !== true) return undefined
       throw error
