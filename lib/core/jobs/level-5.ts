@@ -7,7 +7,7 @@
  * - carry events over to a job that replaces itself (step-handover.ts);
  * - retry individual failed steps, or reset the failure count when a child is submitted (step-children.ts);
  * - wake a job whose history has grown while it reported a failed step (submissions.ts);
- * - reclaim the slots of lingering runs (dispatcher.ts).
+ * - reclaim the slots of lingering runs, or record the start of a run whose worker has died (dispatcher.ts).
  */
 import type { EvaluationContext } from '../tree/evaluate.ts'
 import { featureLevel, featureLevels } from '../zab/features.ts'

@@ -174,6 +174,7 @@ export class JobPlanner extends Planner {
       errors: errorsWith(run.errors, failures, error),
       of: run.of,
       pauseMs: Math.round(backoffAfterCrash(backoffAfter(failures), `${name} ${token}`)),
+      crashed: { startedAt: run.changedAt, by },
     }
     return [{ type: 'setData', path: this.#runPath(name), data: toJson(record), version: run.version }]
   }
@@ -183,10 +184,10 @@ export class JobPlanner extends Planner {
     const by = this.known.workers.get(worker)?.name
     const { group, version } = item as JobItem
     const last = run?.of === version ? run : undefined
-    const { failures = 0, error, errors } = last ?? {}
+    const { failures = 0, error, errors, crashed } = last ?? {}
     const attempt = (last?.attempt ?? 0) + 1
     const path = this.#runPath(name)
-    const data = toJson({ attempt, failures, error, errors, of: version, worker, by } satisfies RunRecord)
+    const data = toJson({ attempt, failures, error, errors, of: version, worker, by, crashed } satisfies RunRecord)
     return [
       run === undefined ? { type: 'create', path, data } : { type: 'setData', path, data, version: run.version },
       {

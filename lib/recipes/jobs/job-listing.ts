@@ -2,14 +2,15 @@
 import { isShortPath } from '../../api/size-limits.ts'
 import { bytesOfBase64 } from '../../base/bytes.ts'
 import { indefiniteMs } from '../../core/jobs/run-record.ts'
-import { fromJson, type RecipeSession } from '../common/context.ts'
+import { fromJson, type NodeContent, type RecipeSession } from '../common/context.ts'
 import { type Child, listChildren, readChildren, readPaths } from '../common/parents.ts'
 import { below, isUniqueName } from '../common/paths.ts'
 import { attemptErrors, failedStatus, type JobStatus } from './job.ts'
 import {
+  dueTimeOf,
   idOfJob,
+  isGeneratedId,
   type JobsPaths,
-  jobItemOf,
   recordLineOf,
   runRecordOf,
   type StoredRun,
@@ -38,7 +39,7 @@ export interface ListedJob<T = unknown, R = unknown> extends JobStatus {
 }
 
 /** A listed job whose value and result are still encoded. */
-type EncodedJob = ListedJob<Uint8Array, Uint8Array>
+export type EncodedJob = ListedJob<Uint8Array, Uint8Array>
 
 export interface PageOptions {
   /** The node name after which the page starts. */
@@ -49,14 +50,20 @@ export interface PageOptions {
 
 type ListNames = (after: string | undefined, limit: number) => Promise<readonly string[]>
 
-/** The number of names that a page reads at a time after it has had to skip a job. */
-const refillMin = 100
+/** The number of jobs that a scan reads at a time, and a page after it has had to skip a job. */
+const batchSize = 100
 
 const numberIn = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined)
 
-/** A job's key starts with the time of its submission (`newKey`). */
-const timeOfKey = (key: unknown): number | undefined =>
-  typeof key === 'string' && /^[\da-f]{32}(-ranked)?$/.test(key) ? Number.parseInt(key.slice(0, 12), 16) : undefined
+/** How far a job's submission may seem to lie after its end, because of clock skew, and how far before it. */
+const skewMsMax = 60_000
+const lifetimeMsMax = 31_536_000_000
+
+/** A job's key starts with the time of its submission (`newKey`). Older keys are random, so the time must be plausible. */
+function parseSubmissionTime(key: unknown, finishedAt: number): number | undefined {
+  const at = typeof key === 'string' && isGeneratedId(key) ? Number.parseInt(key.slice(0, 12), 16) : 0
+  return at <= finishedAt + skewMsMax && at > finishedAt - lifetimeMsMax ? at : undefined
+}
 
 /** Reads the run records of unfinished jobs. The entry of a job that has never started is undefined. */
 export async function readRuns(
@@ -70,7 +77,37 @@ export async function readRuns(
   return nodes.map((node) => (node.type === 'getData' ? runRecordOf(node.data, node.stat) : undefined))
 }
 
-async function describeUnfinished(
+/** Describes a waiting job, or a running one if it has an `assignment`. */
+export function describeUnfinished(
+  { name, data, stat }: Child,
+  stored: StoredRun | undefined,
+  assignment?: NodeContent,
+): EncodedJob {
+  // The run record of a job whose value was replaced describes the previous value, until that run has ended.
+  const run = assignment !== undefined || stored?.of === stat.version ? stored : undefined
+  const { failures = 0, attempt: attempts = 0, error, errors, by: worker } = run ?? {}
+  const { report } = Object(fromJson(recordLineOf(assignment?.data))) as { readonly report?: unknown }
+  const backoffEnd = run === undefined ? 0 : run.changedAt + (run.pauseMs ?? 0)
+  const dueAt = Math.max(dueTimeOf(data, stat), backoffEnd)
+  return {
+    id: idOfJob(name),
+    state: assignment === undefined ? 'waiting' : 'running',
+    value: splitRecord(data).value,
+    result: undefined,
+    attempts,
+    failures,
+    error,
+    errors: attemptErrors(errors, failures),
+    worker,
+    report,
+    submittedAt: stat.mtime,
+    dueAt: assignment === undefined && dueAt < indefiniteMs ? dueAt : undefined,
+    startedAt: assignment?.stat.ctime,
+    finishedAt: undefined,
+  }
+}
+
+async function readUnfinished(
   session: RecipeSession,
   paths: JobsPaths,
   jobs: readonly Child[],
@@ -88,45 +125,24 @@ async function describeUnfinished(
     signal,
   )
   const assignments = new Map(assigned.map(({ name }, index) => [name, nodes[index]]))
-  return jobs.map(({ name, data, stat }, index): EncodedJob => {
-    const node = assignments.get(name)
-    const assignment = node?.type === 'getData' ? node : undefined
-    // The run record of a job whose value was replaced describes the previous value, until that run has ended.
-    const run = assignment !== undefined || runs[index]?.of === stat.version ? runs[index] : undefined
-    const { failures = 0, attempt: attempts = 0, error, errors, by: worker } = run ?? {}
-    const { report } = Object(fromJson(recordLineOf(assignment?.data))) as { readonly report?: unknown }
-    const backoffEnd = run === undefined ? 0 : run.changedAt + (run.pauseMs ?? 0)
-    const dueAt = Math.max(stat.mtime + jobItemOf(data, stat).delayMs, backoffEnd)
-    return {
-      id: idOfJob(name),
-      state: assignment === undefined ? 'waiting' : 'running',
-      value: splitRecord(data).value,
-      result: undefined,
-      attempts,
-      failures,
-      error,
-      errors: attemptErrors(errors, failures),
-      worker,
-      report,
-      submittedAt: stat.mtime,
-      dueAt: assignment === undefined && dueAt < indefiniteMs ? dueAt : undefined,
-      startedAt: assignment?.stat.ctime,
-      finishedAt: undefined,
-    }
+  return jobs.map((job, index) => {
+    const node = assignments.get(job.name)
+    return describeUnfinished(job, runs[index], node?.type === 'getData' ? node : undefined)
   })
 }
 
-function describeDeadLetter({ name, data, stat }: Child): EncodedJob {
+export function describeDeadLetter({ name, data, stat }: Child): EncodedJob {
   const { record, value } = splitRecord(data)
   const { attempt, startedAt } = Object(record['failed']) as Readonly<Record<string, unknown>>
   const status = failedStatus(name, data)
-  const times = { submittedAt: timeOfKey(record['key']), dueAt: undefined, startedAt: numberIn(startedAt) }
+  const submittedAt = parseSubmissionTime(record['key'], stat.ctime)
+  const times = { submittedAt, dueAt: undefined, startedAt: numberIn(startedAt) }
   const attempts = numberIn(attempt) ?? status.failures
   return { ...status, value, result: undefined, attempts, ...times, finishedAt: stat.ctime }
 }
 
 /** Returns no entry for a cancelled job, or for an outcome that a later job with the same id has superseded. */
-function describeResult({ name, data, stat }: Child): readonly EncodedJob[] {
+export function describeResult({ name, data, stat }: Child): readonly EncodedJob[] {
   const { record, value: result } = splitRecord(data)
   const { cancelled, failed, value, attempt, failures, startedAt, key = name } = record
   if (name.includes('@') || cancelled === true || failed !== undefined) return []
@@ -141,12 +157,32 @@ function describeResult({ name, data, stat }: Child): readonly EncodedJob[] {
     errors: [],
     worker: undefined,
     report: undefined,
-    submittedAt: timeOfKey(key),
+    submittedAt: parseSubmissionTime(key, stat.ctime),
     dueAt: undefined,
     startedAt: numberIn(startedAt),
     finishedAt: stat.ctime,
   }
   return [job]
+}
+
+/**
+ * Reads the children of `parent` in batches, in the order of their names. `limit` is the size of the first batch. Skips
+ * the nodes that the session may not read.
+ */
+export async function* readBatches(
+  session: RecipeSession,
+  parent: string,
+  { after: start, limit, signal }: Partial<PageOptions> = {},
+  listNames: ListNames = (after, count) => listChildren(session, parent, { after, limit: count, signal }),
+): AsyncGenerator<readonly Child[], void, undefined> {
+  for (let after = start, count = limit ?? batchSize; ; count = batchSize) {
+    const names = await listNames(after, count)
+    // Skip paths that exceed the length limit and cannot be read. Release 0.2.0 accepted such long ids.
+    const readable = names.filter((name) => isShortPath(below(parent, name).length))
+    yield await readChildren(session, parent, readable, signal)
+    if (names.length < count) return
+    after = names.at(-1)
+  }
 }
 
 /**
@@ -156,19 +192,16 @@ function describeResult({ name, data, stat }: Child): readonly EncodedJob[] {
 export async function readPage<T>(
   session: RecipeSession,
   parent: string,
-  { after: start, limit, signal }: PageOptions,
+  options: PageOptions,
   describe: (jobs: readonly Child[]) => readonly T[] | Promise<readonly T[]>,
-  listNames: ListNames = (after, count) => listChildren(session, parent, { after, limit: count, signal }),
+  listNames?: ListNames,
 ): Promise<readonly T[]> {
   const page: T[] = []
-  for (let after = start, count = limit; ; count = Math.max(limit - page.length, refillMin)) {
-    const names = await listNames(after, count)
-    // Skip paths that exceed the length limit and cannot be read. Release 0.2.0 accepted such long ids.
-    const readable = names.filter((name) => isShortPath(below(parent, name).length))
-    for (const job of await describe(await readChildren(session, parent, readable, signal))) page.push(job)
-    if (page.length >= limit || names.length < count) return page.slice(0, limit)
-    after = names.at(-1)
+  for await (const batch of readBatches(session, parent, options, listNames)) {
+    for (const job of await describe(batch)) page.push(job)
+    if (page.length >= options.limit) break
   }
+  return page.slice(0, options.limit)
 }
 
 /** Lists one page of the jobs in a state, sorted by id. */
@@ -182,7 +215,7 @@ export async function listJobs(
   if (state === 'done') return readPage(session, paths.ended, page, (jobs) => jobs.flatMap(describeResult))
   const { signal } = page
   const describe = async (jobs: readonly Child[]): Promise<readonly EncodedJob[]> =>
-    (await describeUnfinished(session, paths, jobs, signal)).filter((job) => job.state === state)
+    (await readUnfinished(session, paths, jobs, signal)).filter((job) => job.state === state)
   if (state === 'waiting') return readPage(session, paths.tasks, page, describe)
   // Find the running jobs through the workers' inboxes, so that the backlog is not scanned.
   const workers = await listChildren(session, paths.inbox, { signal })

@@ -1,13 +1,13 @@
 /** Jobs under ACLs and quotas, cancellations and retries, and workers that die. */
 import assert from 'node:assert/strict'
-import type { RecipeContext } from '../../../../lib/api/recipe-context.ts'
 import { type Coord, CoordError, CREATOR_ALL_ACL } from '../../../../lib/index.ts'
-import { type JobRun, Jobs, type JobWorkOptions } from '../../../../lib/recipes/jobs/jobs.ts'
+import type { JobRun, Jobs, JobWorkOptions } from '../../../../lib/recipes/jobs/jobs.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { rejectsWith } from '../../../integration/sockets/fixture.ts'
 import { leaderFirst } from '../../../support/coords.ts'
 import { warningsDuring } from '../../../support/uncaught.ts'
 import { testWith } from '../../../support/with-fixture.ts'
+import { jobsWith } from './jobs-with.ts'
 
 const open = () => createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
 const test = testWith(open, 'coords')
@@ -21,18 +21,6 @@ async function work(jobs: Jobs<unknown>, run: (value: unknown, run: JobRun) => u
 function failIfBad(value: unknown): unknown {
   if (value === 'bad') throw new Error('declined')
   return value
-}
-
-/** The queue `mails` through a session in which some properties are replaced. */
-function jobsWith(coord: Coord<unknown>, replaced: object): Jobs<unknown> {
-  const context = coord.recipeContext()
-  const session = new Proxy(context.session, {
-    get: (target, key) => {
-      const value: unknown = Reflect.get(key in replaced ? replaced : target, key)
-      return typeof value === 'function' ? value.bind(target) : value
-    },
-  })
-  return new Jobs(Object.create(context, { session: { value: session } }) as RecipeContext, 'mails')
 }
 
 describe('a job queue with an ACL', () => {
