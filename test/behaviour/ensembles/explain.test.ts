@@ -78,6 +78,21 @@ describe('explain()', () => {
     assert.deepEqual(missingOf(a), ['b: lostMemory', 'c: lostMemory'])
   })
 
+  it('never places a member that restarts with its store in another ensemble', async () => {
+    await using ensemble = await createTestEnsemble({ seed: 3, durable: true, networkDelayMs: 20 })
+    const [leader, follower] = leaderFirst(ensemble.coords)
+    ensemble.crash(follower)
+    await ensemble.advance(5000)
+    const restarted = ensemble.restart(follower)
+    const reasons = new Set<string>()
+    for (let ms = 0; ms < 2000; ms += 5) {
+      await ensemble.advance(5)
+      for (const { why } of leader.explain().missing) reasons.add(why)
+    }
+    await ensemble.until(restarted)
+    assert.deepEqual([[...reasons], missingOf(leader)], [['unreachable'], []])
+  })
+
   it('sets noLeader to "noFounder" when no member that bootstrapped the ensemble is reachable', async () => {
     await using ensemble = await createTestEnsemble<number>({ size: 1, seed: 4 })
     const [a] = ensemble.coords as [Coord]
