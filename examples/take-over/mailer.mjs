@@ -1,6 +1,7 @@
 import { joinEnsemble } from 'embedded-coord'
 
 // Processes on one machine that use the same directory share a member.
+// In production, use a fixed path such as /var/lib/app/coord.
 const coord = await joinEnsemble({ share: `${import.meta.dirname}/coord` })
 console.log(`${process.pid} has joined`)
 
