@@ -7,6 +7,7 @@ import { oneLine, shown } from './foreign-text.ts'
 
 /** Identifies the kind of a warning. A code keeps its meaning in later releases, whereas messages may be reworded. */
 export type WarningCode =
+  | 'COORD_WARN_ARCHIVE'
   | 'COORD_WARN_AUTH_CALLBACK'
   | 'COORD_WARN_BOOTSTRAP_LEASE'
   | 'COORD_WARN_CLIENT_REJECTED'
