@@ -3,6 +3,7 @@
  * outbox and one membership in the server group.
  */
 import { randomBytes } from 'node:crypto'
+import type { Namespace } from 'socket.io'
 import { atMost } from '../../lib/api/at-most.ts'
 import { textOfError, warnOf } from '../../lib/api/emit.ts'
 import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
@@ -46,9 +47,7 @@ export type Responder = (type: Reply['type'], values: unknown[]) => void
 
 /** The interface through which the cluster calls the adapter of a namespace. */
 export interface NamespaceHandler {
-  readonly hasSockets: boolean
-  /** Whether the server accepts connections, or the namespace has listeners. */
-  readonly isServing: boolean
+  readonly namespace: Namespace
   /** Applies a message from another server to the local sockets. */
   onMessage(message: Message, respond: Responder): void
   /** Called when the local sockets may have missed messages. */
@@ -82,15 +81,10 @@ export class Cluster {
   readonly #inbox = new Inbox()
   readonly #outbox: Outbox
   readonly #requests: Requests
-  /**
-   * The callbacks of pending `claimSession` calls, keyed by the claim message's sequence number. A callback receives
-   * the saved Socket.IO session, or undefined if the session has expired or another connection claimed it first.
-   */
-  readonly #claims = new Map<number, (session: SavedSession | undefined) => void>()
   readonly #stopping = new AbortController()
   readonly #disown: () => void
   /** The topic subscription and the view of the server group. After closing, they exist only while requests need them. */
-  #listening: Promise<readonly Subscription[]> | undefined
+  #listening: readonly Promise<Subscription>[] | undefined
   /** Undefined while this process only emits, so that other servers do not wait for its replies. */
   #membership: Promise<Subscription> | undefined
   /** Whether all namespaces have closed. Disconnect handlers can still send messages until the client closes. */
@@ -113,15 +107,8 @@ export class Cluster {
       batchMs,
       bufferBytes,
       // Subscribe first, because a request needs to see itself and its replies.
-      publish: (batch) => Promise.allSettled([this.#listening]).then(() => topic.publish(batch)),
-      onDropped: (sequence, isFirst) => {
-        this.history?.onDropped(sequence)
-        if (isFirst)
-          emitWarning(
-            'COORD_WARN_SOCKET_IO',
-            `The Socket.IO adapter is dropping messages for the other servers, because its unpublished messages exceed bufferBytes (${bufferBytes}). Check that the ensemble has a quorum.`,
-          )
-      },
+      publish: (batch) => Promise.allSettled(this.#listening ?? []).then(() => topic.publish(batch)),
+      onDropped: (sequence) => this.history?.onDropped(sequence),
     })
     this.#disown = context.own(this)
     this.ready = this.#start()
@@ -192,7 +179,10 @@ export class Cluster {
 
   /** Sends a request, and resolves when it is complete. Throws if the request cannot be encoded. */
   request(message: Query | Marker, options: RequestOptions): Promise<void> {
-    const completed = this.#track(this.send(message), options)
+    const sequence = this.send(message)
+    if (sequence === undefined) return Promise.reject(new CoordError('COORD_CLOSED'))
+    const { timeoutMs = this.settings.requestTimeoutMs } = options
+    const completed = this.#requests.track(sequence, options, timeoutMs, queryTypes.has(message.type))
     if (this.#isClosed) void this.#listen().then(() => this.#flush(), nothing)
     return completed
   }
@@ -202,25 +192,19 @@ export class Cluster {
    * restore it. Resolves with undefined if the session is unknown or the ensemble is unavailable.
    */
   async claimSession(nsp: string, pid: string): Promise<SavedSession | undefined> {
-    const { history, settings } = this
+    const { history } = this
     if (history === undefined || !this.isConnected) return undefined
     const name = 'restoreSession'
     if (!history.hasSession(nsp, pid)) {
       // The server that the client was connected to may not have published the session yet. Ask all servers to flush
       // their buffered messages, and then look for the session again.
-      const options = { name, timeoutMs: sessionWaitMs, awaitsResponses: true }
-      await this.request({ type: 'sync' }, options).catch(() => {})
+      await this.request({ type: 'sync' }, { name, timeoutMs: sessionWaitMs }).catch(nothing)
       if (!history.hasSession(nsp, pid)) return undefined
     }
-    const sequence = this.send({ type: 'claim', nsp, pid })
-    if (sequence === undefined) return undefined
-    let claimed: SavedSession | undefined
-    this.#claims.set(sequence, (session) => {
-      claimed = session
-    })
-    await this.#track(sequence, { name, timeoutMs: settings.requestTimeoutMs, awaitsResponses: false }).catch(() => {})
-    this.#claims.delete(sequence)
-    return claimed
+    const claimed: unknown[] = []
+    const onResponse = (values: unknown[]): number => claimed.push(...values)
+    await this.request({ type: 'claim', nsp, pid }, { name, onResponse }).catch(nothing)
+    return claimed[0] as SavedSession | undefined
   }
 
   /** Stops for good, because the client has closed or the adapter has failed. */
@@ -260,21 +244,15 @@ export class Cluster {
     this.#hasWarnedOfClose = true
   }
 
-  #track(sequence: number | undefined, options: RequestOptions): Promise<void> {
-    if (sequence === undefined) return Promise.reject(new CoordError('COORD_CLOSED'))
-    return this.#requests.track(sequence, options)
-  }
-
   async #start(): Promise<void> {
     await this.#listen()
-    const handlers = [...this.#namespaces.values()]
-    if (handlers.some(({ hasSockets }) => hasSockets))
+    const namespaces = [...this.#namespaces.values()].map(({ namespace }) => namespace)
+    if (namespaces.some(({ sockets }) => sockets.size > 0))
       this.#onGap('clients connected before the adapter was ready; await io.sockets.adapter.init() before listening')
     // Connection state recovery needs this server's current position in the replicated log. To obtain the position,
     // publish a `hello` message and wait for the subscription to deliver it.
-    const options = { name: 'init', timeoutMs: this.settings.requestTimeoutMs, awaitsResponses: false }
-    const greeted = this.history && this.request({ type: 'hello' }, options).catch(nothing)
-    if (handlers.some(({ isServing }) => isServing)) this.serve()
+    const greeted = this.history && this.request({ type: 'hello' }, { name: 'init' }).catch(nothing)
+    if (namespaces.some((nsp) => nsp.server.engine !== undefined || nsp.eventNames().length > 0)) this.serve()
     await Promise.all([this.#membership, greeted])
   }
 
@@ -283,15 +261,15 @@ export class Cluster {
     const { topic, group } = this.settings
     const { signal } = this.#stopping
     const onGap = (): void => this.#onGap('this server was disconnected from the ensemble for too long or fell behind')
-    this.#listening ??= Promise.all([
+    this.#listening ??= [
       this.#open(() => topic.subscribe((batch, { offset }) => this.#onBatch(batch, offset), { onGap, signal })),
       this.#open(() => group.watch({ signal })).then((view) => this.#requests.follow(view)),
-    ])
-    return this.#listening
+    ]
+    return Promise.all(this.#listening)
   }
 
   #stopListening(): void {
-    void this.#listening?.then((opened) => Promise.all(opened.map((handle) => handle.close()))).catch(nothing)
+    for (const opening of this.#listening ?? []) opening.then((handle) => handle.close()).catch(nothing)
     this.#listening = undefined
     this.history?.reset()
   }
@@ -302,10 +280,7 @@ export class Cluster {
     const { signal } = this.#stopping
     for (let failures = 1; ; failures += 1) {
       try {
-        const opened = await open()
-        if (!signal.aborted) return opened
-        await opened.close()
-        throw new CoordError('COORD_CLOSED')
+        return await open()
       } catch (error) {
         if (signal.aborted || hasEnded(context) || !isTransient(error)) throw error
         await backOff(context, failures, signal)
@@ -323,7 +298,7 @@ export class Cluster {
       // has already delivered those messages to its own clients, so it only resets its history for connection state
       // recovery.
       if (followsLoss && sender === this.#serverId) this.history?.reset()
-      else if (followsLoss) this.#reportGap('another server dropped messages because its buffer was full')
+      else if (followsLoss) this.#onGap('another server dropped messages because its buffer was full')
       for (const [index, bytes] of messages.entries()) {
         // Fragments of this message are missing, so the history for connection state recovery is incomplete and must be
         // reset. There is no new gap to report: either the fragments were published before this server subscribed, or
@@ -332,7 +307,7 @@ export class Cluster {
         else this.#onMessage({ sender, zxid, sequence: firstSequence + index, bytes })
       }
     } catch (error) {
-      this.#reportGap(`a message in the topic cannot be decoded (${textOfError(error)})`)
+      this.#onGap(`a message in the topic cannot be decoded (${textOfError(error)})`)
     }
   }
 
@@ -346,7 +321,9 @@ export class Cluster {
       this.history?.onReceived(message, envelope)
       if (message.type === 'claim') {
         const session = this.history?.takeSession(message.nsp, message.pid)
-        if (isOwn) this.#claims.get(sequence)?.(session)
+        // Every server removes the session, and the claiming server answers its own request with it.
+        if (isOwn)
+          this.#requests.onReply(sender, { type: 'response', to: sender, request: sequence, values: [session] })
       } else if (!isOwn) {
         // An exception in the application's listeners must not affect the rest of the batch.
         callListener(() => this.#dispatch(message, envelope))
@@ -368,23 +345,15 @@ export class Cluster {
         this.send({ ...reply, values: [], error: textOfError(error) })
       }
     }
-    if ('to' in message) {
-      if (message.to === this.#serverId) this.#requests.onReply(sender, message)
-      return
-    }
     const handler = 'nsp' in message ? this.#namespaces.get(message.nsp) : undefined
-    if (handler !== undefined) handler.onMessage(message, respond)
+    if ('to' in message) this.#requests.onReply(sender, message)
+    else if (handler !== undefined) handler.onMessage(message, respond)
     // Send an empty response if this server lacks the namespace, so that the sender does not time out. Socket.IO
     // creates a dynamic namespace only on servers where a client has connected to it.
     else if (queryTypes.has(message.type)) respond('response', [])
   }
 
   #onGap(reason: string): void {
-    this.#inbox.discardIncomplete()
-    this.#reportGap(reason)
-  }
-
-  #reportGap(reason: string): void {
     const { onGap } = this.settings
     this.history?.reset()
     for (const handler of [...this.#namespaces.values()]) handler.onGap()

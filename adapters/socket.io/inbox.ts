@@ -24,7 +24,8 @@ export class Inbox {
   accept({ sender: id, number, continuesAt, fragments }: Batch): (Buffer | undefined)[] | undefined {
     const sender = this.#senders.get(id) ?? { batchNumber: 0, parts: [] }
     if (number <= sender.batchNumber) return undefined
-    if (continuesAt === 0) sender.parts = []
+    // An incomplete message cannot be completed if its sender has dropped it, or if a batch was missed.
+    if (continuesAt === 0 || number > sender.batchNumber + 1) sender.parts = []
     sender.batchNumber = number
     this.#senders.delete(id)
     this.#senders.set(id, sender)
@@ -43,10 +44,5 @@ export class Inbox {
       messages.push(message.length === messageLength ? message : undefined)
     }
     return messages
-  }
-
-  /** Discards all incomplete messages, because their next fragments may have been missed. */
-  discardIncomplete(): void {
-    for (const sender of this.#senders.values()) sender.parts = []
   }
 }

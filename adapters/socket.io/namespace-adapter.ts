@@ -57,15 +57,11 @@ export class NamespaceAdapter extends Adapter {
    */
   readonly #unrecoverable = new WeakSet<Socket>()
   /**
-   * The replay offset of each socket whose session has been restored but whose handshake has not finished, for example
-   * because a middleware is still running.
+   * The sockets whose sessions have been restored but whose handshakes have not finished, for example because a
+   * middleware is still running. `offset` is where their replay continues. `rooms` are the rooms that a socket belongs
+   * to only because its saved session listed them, and that it leaves if recovery fails.
    */
-  readonly #restoring = new Map<SocketId, Offset>()
-  /**
-   * For each recovering socket, the rooms that it belongs to only because its saved session listed them. If recovery
-   * fails, the socket is removed from these rooms.
-   */
-  readonly #restoredRooms = new Map<SocketId, Set<Room>>()
+  readonly #restoring = new Map<SocketId, { readonly offset: Offset; readonly rooms: Set<Room> }>()
   /**
    * The position in the broadcast history at which each socket joined each of its rooms. Connection state recovery
    * replays only the events that a room received after the socket joined.
@@ -82,12 +78,7 @@ export class NamespaceAdapter extends Adapter {
     this.#cluster = cluster
     this.#namespace = namespace
     this.#handler = {
-      get hasSockets() {
-        return namespace.sockets.size > 0
-      },
-      get isServing() {
-        return namespace.server.engine !== undefined || namespace.eventNames().length > 0
-      },
+      namespace,
       onMessage: (message, respond) => this.#onMessage(message, respond),
       onGap: () => this.#onGap(),
     }
@@ -160,12 +151,7 @@ export class NamespaceAdapter extends Adapter {
     const remote: unknown[][] = []
     await this.#cluster.request(
       { type: 'fetchSockets', ...this.#select(options) },
-      {
-        name: 'fetchSockets',
-        timeoutMs: options.flags?.timeout ?? this.#cluster.settings.requestTimeoutMs,
-        awaitsResponses: true,
-        onResponse: (sockets) => remote.push(sockets),
-      },
+      { name: 'fetchSockets', timeoutMs: options.flags?.timeout, onResponse: (sockets) => remote.push(sockets) },
     )
     return [await local, ...remote].flat()
   }
@@ -181,12 +167,7 @@ export class NamespaceAdapter extends Adapter {
     const responses: unknown[] = []
     const completed = this.#cluster.request(
       { type: 'serverSideEmitWithAck', nsp, data: data.slice(0, -1) },
-      {
-        name: 'serverSideEmit',
-        timeoutMs: this.#cluster.settings.requestTimeoutMs,
-        awaitsResponses: true,
-        onResponse: (values) => responses.push(...values),
-      },
+      { name: 'serverSideEmit', onResponse: (values) => responses.push(...values) },
     )
     completed.then(
       () => callListener(listener, null, responses),
@@ -226,9 +207,7 @@ export class NamespaceAdapter extends Adapter {
     coalesceWrites(this.#namespace.server)
     // Complete any pending connection state recovery. Socket.IO calls `addAll` just before it sends the handshake to a
     // new socket, so this is the last chance to tell the client that recovery failed.
-    const offset = this.#restoring.get(id)
-    const socket = offset && this.#namespace.sockets.get(id)
-    if (offset !== undefined && socket !== undefined) this.#finishRestoring(socket, offset)
+    this.#finishRestoring(id)
   }
 
   override del(id: SocketId, room: Room): void {
@@ -238,7 +217,6 @@ export class NamespaceAdapter extends Adapter {
 
   override delAll(id: SocketId): void {
     this.#restoring.delete(id)
-    this.#restoredRooms.delete(id)
     super.delAll(id)
     this.#joinOffsets.delete(id)
   }
@@ -253,7 +231,7 @@ export class NamespaceAdapter extends Adapter {
       // Connection state recovery adds a socket to each saved room only once. If the socket is already in the room, the
       // application must have joined it too, for example in a middleware. Stop treating the room as restored, so that
       // the socket stays in the room even if recovery fails.
-      if (this.sids.get(id)?.has(room)) this.#restoredRooms.get(id)?.delete(room)
+      if (this.sids.get(id)?.has(room)) this.#restoring.get(id)?.rooms.delete(room)
     }
   }
 
@@ -300,8 +278,7 @@ export class NamespaceAdapter extends Adapter {
       { type: 'broadcastWithAck', data, flags, ...this.#select(options) },
       {
         name: 'emit',
-        timeoutMs: flags.timeout ?? this.#cluster.settings.requestTimeoutMs,
-        awaitsResponses: true,
+        timeoutMs: flags.timeout,
         onResponse: ([clients = 0]) => {
           servers += 1
           outstandingAcks += clients as number
@@ -337,8 +314,7 @@ export class NamespaceAdapter extends Adapter {
     const missedPackets = history.eventsAfter(offset, nsp, session.sid, rooms)
     if (missedPackets === undefined) return null
     this.#joinOffsets.set(session.sid, rooms)
-    this.#restoredRooms.set(session.sid, new Set(session.rooms))
-    this.#restoring.set(session.sid, history.offset)
+    this.#restoring.set(session.sid, { offset: history.offset, rooms: new Set(session.rooms) })
     return { sid: session.sid, pid: session.pid, rooms: session.rooms, data: session.data, missedPackets }
   }
 
@@ -346,17 +322,17 @@ export class NamespaceAdapter extends Adapter {
    * Completes connection state recovery by replaying the events that were broadcast after the socket's session was
    * loaded. If those events cannot be replayed, marks the socket as not recovered.
    */
-  #finishRestoring(socket: Socket, offset: Offset): void {
-    this.#restoring.delete(socket.id)
-    const restoredRooms = this.#restoredRooms.get(socket.id) ?? []
-    this.#restoredRooms.delete(socket.id)
-    const recovering = socket as unknown as RecoveringSocket
-    const rooms = this.#joinOffsets.get(socket.id) ?? new Map<Room, Offset>()
-    const events = this.#cluster.history?.eventsAfter(offset, this.#namespace.name, socket.id, rooms)
+  #finishRestoring(id: SocketId): void {
+    const restoring = this.#restoring.get(id)
+    const recovering = this.#namespace.sockets.get(id) as RecoveringSocket | undefined
+    if (restoring === undefined || recovering === undefined) return
+    this.#restoring.delete(id)
+    const rooms = this.#joinOffsets.get(id) ?? new Map<Room, Offset>()
+    const events = this.#cluster.history?.eventsAfter(restoring.offset, this.#namespace.name, id, rooms)
     for (const data of events ?? []) recovering.packet({ type: eventType, data })
     if (events !== undefined) return
     // The socket may have missed a `socketsLeave`, so its saved rooms are no longer valid.
-    for (const room of restoredRooms) this.del(socket.id, room)
+    for (const room of restoring.rooms) this.del(id, room)
     // Assign a new private session id to signal that recovery failed. The client would assume success if the handshake
     // contained its previous id.
     recovering.pid = randomUUID()

@@ -6,11 +6,12 @@
  * counted separately, so that they never cause a loss.
  */
 import { dataBytesMax } from '../../lib/api/znodes.ts'
+import { IdQueue } from '../../lib/base/id-queue.ts'
+import { emitWarning } from '../../lib/base/warnings.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
 import { DeduplicatedWarning, hasEnded, isTransient, type RecipeContext } from '../../lib/recipes/common/context.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
 import { encodeBatch, type Fragment, sizeOf } from './batches.ts'
-import { Fifo } from './fifo.ts'
 
 const batchBytesMax = dataBytesMax / 2
 /** The approximate memory overhead of a buffered message, which counts towards the buffer limits. */
@@ -21,21 +22,20 @@ export interface OutboxSettings {
   readonly batchMs: number
   readonly bufferBytes: number
   readonly publish: (batch: Buffer) => Promise<unknown>
-  /** Called for each dropped message. `isFirst` is true for the first message dropped since the last batch. */
-  readonly onDropped: (sequence: number, isFirst: boolean) => void
+  readonly onDropped: (sequence: number) => void
 }
 
 export class Outbox {
+  /** The part of the queued bytes that belongs to replies. */
+  replyBytes = 0
   readonly #context: RecipeContext
   readonly #settings: OutboxSettings
-  readonly #queue = new Fifo<{ readonly bytes: Buffer; readonly isReply: boolean }>()
+  readonly #queue = new IdQueue<{ readonly bytes: Buffer; readonly isReply: boolean }>()
   readonly #warning = new DeduplicatedWarning(
     'COORD_WARN_SOCKET_IO',
     'The Socket.IO adapter cannot publish to the other servers; retrying',
   )
   #queuedBytes = 0
-  /** The part of `#queuedBytes` that belongs to replies. */
-  #replyBytes = 0
   #lastSequence = 0
   /**
    * The byte offset at which the next batch resumes the oldest queued message. Nonzero if that message is split across
@@ -47,36 +47,36 @@ export class Outbox {
   /** Queued messages up to this sequence number do not wait for the batch interval. */
   #urgentThrough = 0
   #lastSentAt = Number.NEGATIVE_INFINITY
-  #state: 'idle' | 'sending' | 'closed' = 'idle'
+  #isSending = false
+  #isClosed = false
   #timer: Timer | undefined
   /** The pending `flush` calls, with the sequence numbers that they wait for. */
-  readonly #flushes = new Fifo<{ readonly through: number; readonly resolve: () => void }>()
+  readonly #flushes = new IdQueue<{ readonly through: number; readonly resolve: () => void }>()
 
   constructor(context: RecipeContext, settings: OutboxSettings) {
     this.#context = context
     this.#settings = settings
   }
 
-  get replyBytes(): number {
-    return this.#replyBytes
-  }
-
   get hasUnpublished(): boolean {
-    return this.#state === 'sending' || this.#queue.length > 0
+    return this.#isSending || this.#queue.length > 0
   }
 
   /** Queues a message and returns its sequence number. */
   add(bytes: Buffer, isUrgent: boolean, isReply: boolean): number {
     this.#queuedBytes += bytes.length + bytesPerMessage
-    if (isReply) this.#replyBytes += bytes.length + bytesPerMessage
+    if (isReply) this.replyBytes += bytes.length + bytesPerMessage
     // Drop the oldest messages until the buffer is within its limit. Always keep the new message, so that there is a
     // next batch in which to notify the other servers of the loss.
-    while (!isReply && this.#queuedBytes - this.#replyBytes > this.#settings.bufferBytes && this.#queue.length > 0) {
-      const sequence = this.#firstSequence
-      const isFirst = !this.#hasDropped
+    while (!isReply && this.#queuedBytes - this.replyBytes > this.#settings.bufferBytes && this.#queue.length > 0) {
+      if (!this.#hasDropped)
+        emitWarning(
+          'COORD_WARN_SOCKET_IO',
+          `The Socket.IO adapter is dropping messages for the other servers, because its unpublished messages exceed bufferBytes (${this.#settings.bufferBytes}). Check that the ensemble has a quorum.`,
+        )
+      this.#settings.onDropped(this.#firstSequence)
       this.#removeOldest()
       this.#hasDropped = true
-      this.#settings.onDropped(sequence, isFirst)
     }
     this.#queue.push({ bytes, isReply })
     this.#lastSequence += 1
@@ -96,7 +96,8 @@ export class Outbox {
 
   /** Stops publishing, and discards the queued messages. */
   close(): void {
-    this.#state = 'closed'
+    this.#isClosed = true
+    this.#isSending = false
     this.#timer?.cancel()
     while (this.#queue.length > 0) this.#removeOldest()
     this.#schedule()
@@ -110,7 +111,7 @@ export class Outbox {
     const oldest = this.#queue.shift()
     const size = (oldest?.bytes.length ?? 0) + bytesPerMessage
     this.#queuedBytes -= size
-    if (oldest?.isReply === true) this.#replyBytes -= size
+    if (oldest?.isReply === true) this.replyBytes -= size
     this.#continuesAt = 0
   }
 
@@ -119,8 +120,8 @@ export class Outbox {
    * batch is sent as soon as the pending microtasks have run.
    */
   #schedule(): void {
-    if (this.#state === 'sending') return
-    while ((this.#flushes.at(0)?.through ?? Number.POSITIVE_INFINITY) < this.#firstSequence)
+    if (this.#isSending) return
+    while ((this.#flushes.first?.through ?? Number.POSITIVE_INFINITY) < this.#firstSequence)
       this.#flushes.shift()?.resolve()
     if (this.#queue.length === 0) return
     const { clock } = this.#context
@@ -132,36 +133,29 @@ export class Outbox {
       return
     }
     this.#timer?.cancel()
-    this.#state = 'sending'
+    this.#isSending = true
     clock.afterMicrotasks(() => void this.#send())
   }
 
   async #send(): Promise<void> {
-    if (this.#isClosed()) return
     const context = this.#context
-    this.#state = 'sending'
+    this.#isSending = true
     this.#timer = undefined
     this.#lastSentAt = context.clock.now()
     const batch = this.#takeBatch()
-    for (let failures = 1; ; failures += 1) {
+    for (let failures = 1; !this.#isClosed; failures += 1) {
       try {
         await this.#settings.publish(batch)
+        this.#warning.reset()
         break
       } catch (error) {
-        if (this.#isClosed() || hasEnded(context)) return
+        if (this.#isClosed || hasEnded(context)) return
         if (!isTransient(error)) this.#warning.warn(error)
         await backOff(context, failures)
-        if (this.#isClosed()) return
       }
     }
-    if (this.#isClosed()) return
-    this.#warning.reset()
-    this.#state = 'idle'
+    this.#isSending = false
     this.#schedule()
-  }
-
-  #isClosed(): boolean {
-    return this.#state === 'closed'
   }
 
   #takeBatch(): Buffer {
@@ -177,7 +171,7 @@ export class Outbox {
     }
     this.#hasDropped = false
     for (let space = batchBytesMax; space > 0 && this.#queue.length > 0; ) {
-      const message = this.#queue.at(0)?.bytes as Buffer
+      const message = this.#queue.first?.bytes as Buffer
       const fragment = {
         messageLength: message.length,
         bytes: message.subarray(this.#continuesAt, this.#continuesAt + space),

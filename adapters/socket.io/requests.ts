@@ -20,12 +20,8 @@ const staleRetryMs = 50
 export interface RequestOptions {
   /** The name of the Socket.IO method, for error messages. */
   readonly name: string
-  readonly timeoutMs: number
-  /**
-   * Whether the request waits for responses from the other servers. If false, the request completes as soon as the
-   * topic delivers it back to this server.
-   */
-  readonly awaitsResponses: boolean
+  /** By default, the adapter's `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
   readonly onResponse?: (values: unknown[]) => void
   /** Receives the acknowledgements of remote clients. */
   readonly onAck?: (value: unknown) => void
@@ -38,6 +34,8 @@ export interface RequestOptions {
 
 interface PendingRequest {
   readonly options: RequestOptions
+  /** If false, the request completes as soon as the topic delivers it back to this server. */
+  readonly awaitsResponses: boolean
   readonly responders: Set<string>
   readonly timer: Timer
   readonly resolve: () => void
@@ -87,11 +85,11 @@ export class Requests {
 
   /**
    * Resolves when the request with this sequence number completes. Rejects with `COORD_TIMEOUT` if it does not complete
-   * within `options.timeoutMs`.
+   * within `timeoutMs`.
    */
-  track(sequence: number, options: RequestOptions): Promise<void> {
+  track(sequence: number, options: RequestOptions, timeoutMs: number, awaitsResponses: boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.setTimer(options.timeoutMs, () => {
+      const timer = this.#clock.setTimer(timeoutMs, () => {
         const missing = this.#missingFor(request)
         const received = responders.size - 1
         // When responses are missing, use the same error message as Socket.IO's official adapters, because applications
@@ -103,7 +101,16 @@ export class Requests {
         this.#fail(sequence, new CoordError('COORD_TIMEOUT', text))
       })
       const responders = new Set([this.#serverId])
-      const request = { options, responders, timer, resolve, reject, zxid: undefined, isComplete: false }
+      const request = {
+        options,
+        awaitsResponses,
+        responders,
+        timer,
+        resolve,
+        reject,
+        zxid: undefined,
+        isComplete: false,
+      }
       this.#pending.set(sequence, request)
     })
   }
@@ -152,9 +159,9 @@ export class Requests {
   }
 
   /** Returns the number of servers that have yet to respond, or undefined if that number is unknown. */
-  #missingFor({ zxid, responders, options }: PendingRequest): number | undefined {
+  #missingFor({ zxid, responders, awaitsResponses }: PendingRequest): number | undefined {
     if (zxid === undefined) return undefined
-    if (!options.awaitsResponses) return 0
+    if (!awaitsResponses) return 0
     if (this.#servers === undefined || this.#servers.stale || this.#servers.isUpdating) return undefined
     return this.#servers.members.filter(({ name = '', joinedZxid }) => joinedZxid < zxid && !responders.has(name))
       .length

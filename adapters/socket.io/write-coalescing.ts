@@ -3,15 +3,14 @@
  *
  * A batch delivers many events to each client at once, and Engine.IO would write each event separately.
  */
-import type { Writable } from 'node:stream'
+import type { Socket as TcpSocket } from 'node:net'
 import type { Server, Socket } from 'socket.io'
 import { nextTick } from '../../lib/base/ambient.ts'
+import { corkForTurn } from '../../lib/base/cork.ts'
 
 /** The path from an Engine.IO connection to its TCP socket. Only the `ws` transport has all of these properties. */
 interface Connection {
-  readonly transport: {
-    readonly socket?: { readonly _socket?: Partial<Pick<Writable, 'cork' | 'uncork'>> | null } | null
-  }
+  readonly transport: { readonly socket?: { readonly _socket?: TcpSocket | null } | null }
 }
 
 const coalescing = new WeakSet<object>()
@@ -28,10 +27,8 @@ export const wasWritable = (connection: Socket['conn']): boolean =>
 function onFlush(connection: Connection, packets: readonly unknown[]): void {
   if (flushed.size === 0) nextTick(() => flushed.clear())
   flushed.add(connection)
-  if (packets.length < 2) return
   const stream = connection.transport.socket?._socket
-  stream?.cork?.()
-  nextTick(() => stream?.uncork?.())
+  if (packets.length > 1 && stream?.cork !== undefined) corkForTurn(stream)
 }
 
 /** Enables write coalescing for the server's clients. Idempotent. */

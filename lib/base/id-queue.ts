@@ -7,15 +7,18 @@
  */
 import { assert } from './errors.ts'
 
-/** The number of leading empty slots at which the array is compacted. */
-const emptyMax = 1024
-
 export class IdQueue<T> {
   #slots: (T | undefined)[] = []
   /** The id of the item in slot 0. */
   #base = 1
   /** The index of the first occupied slot. */
   #head = 0
+  readonly #emptyMax: number
+
+  /** `emptyMax` is the number of leading empty slots at which the array is compacted. */
+  constructor(emptyMax = 1024) {
+    this.#emptyMax = emptyMax
+  }
 
   get isEmpty(): boolean {
     return this.#head === this.#slots.length
@@ -53,7 +56,7 @@ export class IdQueue<T> {
     if (item === undefined) return undefined
     this.#slots[number - this.#base] = undefined
     while (this.#head < this.#slots.length && this.#slots[this.#head] === undefined) this.#head += 1
-    if (this.#head >= emptyMax && this.#head * 2 >= this.#slots.length) this.#compact()
+    if (this.#head >= this.#emptyMax && this.#head * 2 >= this.#slots.length) this.#compact()
     return item
   }
 
@@ -83,6 +86,13 @@ export class IdQueue<T> {
   /** Iterates in id order, including items added during iteration. Do not remove items while iterating. */
   *[Symbol.iterator](): Generator<T, void, undefined> {
     for (let index = this.#head; index < this.#slots.length; index += 1) {
+      const item = this.#slots[index]
+      if (item !== undefined) yield item
+    }
+  }
+
+  *fromNewest(): Generator<T, void, undefined> {
+    for (let index = this.#slots.length - 1; index >= this.#head; index -= 1) {
       const item = this.#slots[index]
       if (item !== undefined) yield item
     }
