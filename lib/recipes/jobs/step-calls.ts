@@ -6,6 +6,7 @@
 import { decodeForeign, type ValueCodec } from '../../api/values.ts'
 import { Heap } from '../../base/heap.ts'
 import { buildStepError } from './step-errors.ts'
+import { type AwaitedIn, StepEvents } from './step-events.ts'
 import { idOf, type StepEntry, type StepJournal } from './step-journal.ts'
 import { StepPromise, watchQuietly } from './step-promise.ts'
 
@@ -21,6 +22,9 @@ export interface Call {
   readonly resolve: (value: unknown) => void
   readonly reject: (error: unknown) => void
   isAwaited: boolean
+  awaitedIn?: AwaitedIn
+  /** The position of the call's event, once it has been delivered. */
+  eventAt?: number
   /** The position of the call's failure, once it has been delivered. */
   failedAt?: number
 }
@@ -37,27 +41,26 @@ const retryAlsoMax = 200
 export class StepCalls {
   /** The calls that have not been settled, by id. */
   readonly open = new Map<string, Call>()
+  readonly events = new StepEvents()
   turn = 0
   readonly #journal: StepJournal
   readonly #onAwaited: () => void
+  readonly #isInsideStep: () => boolean
   /** The number of entries that delivery has passed. */
   #cursor = 0
   /** Outcomes that delivery had passed before the function made their calls, such as early events. */
   readonly #early = new Heap<StepEntry>((a, b) => a.position < b.position)
   #awaited = 0
-  #lastCallTurn = 0
   /** A failure is handled once the function has awaited it and then made another call. */
   readonly #unhandled = new Set<number>()
   #awaitedFailures: number[] = []
   #lastHandled = -1
   readonly #failurePositions = new WeakMap<object, number>()
-  readonly #readEvents: number[] = []
-  /** The event of this turn, if it counts as read only once the function reacts to it. */
-  #offeredEvent: number | undefined
 
-  constructor(journal: StepJournal, onAwaited: () => void) {
+  constructor(journal: StepJournal, onAwaited: () => void, isInsideStep: () => boolean) {
     this.#journal = journal
     this.#onAwaited = onAwaited
+    this.#isInsideStep = isInsideStep
   }
 
   /** Whether the function awaits an open call. */
@@ -74,14 +77,6 @@ export class StepCalls {
     const earlier = positions.filter((position) => position < this.#lastHandled)
     const retryAlso = earlier.length === 0 ? undefined : earlier.slice(-retryAlsoMax)
     return { retryFrom: positions[earlier.length] ?? this.#journal.position, retryAlso }
-  }
-
-  /**
-   * The positions of the events that the function has read. An event is unread if the function had moved on to other
-   * calls and did not react to it, because it may have gone to the loser of a race.
-   */
-  get readEvents(): readonly number[] {
-    return this.#readEvents
   }
 
   /** Returns the position of the failure for which this error was delivered. */
@@ -101,6 +96,8 @@ export class StepCalls {
     // Suppress unhandled rejections, because the call may fail while the function is awaiting another call.
     watchQuietly(promise)
     promise.onAwaited = () => {
+      call.awaitedIn = this.#isInsideStep() ? 'step' : this.turn
+      if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call.awaitedIn)
       if (call.isAwaited) return
       call.isAwaited = true
       if (call.failedAt !== undefined) this.#awaitedFailures.push(call.failedAt)
@@ -113,8 +110,7 @@ export class StepCalls {
 
   add(call: Call): void {
     this.open.set(call.id, call)
-    this.#lastCallTurn = this.turn
-    this.noteReaction()
+    this.events.noteProgress(this.turn)
     for (const position of this.#awaitedFailures.splice(0)) {
       this.#unhandled.delete(position)
       this.#lastHandled = Math.max(this.#lastHandled, position)
@@ -122,16 +118,6 @@ export class StepCalls {
     const entry = this.#journal.find(call.id)
     const passed = this.#journal.entries[this.#cursor - 1]?.position ?? -1
     if (entry !== undefined && entry.position <= passed) this.#early.push(entry)
-  }
-
-  /** Marks the event of this turn as read. */
-  noteReaction(): void {
-    if (this.#offeredEvent !== undefined) this.#readEvents.push(this.#offeredEvent)
-    this.#offeredEvent = undefined
-  }
-
-  endTurn(): void {
-    this.#offeredEvent = undefined
   }
 
   remove(call: Call): void {
@@ -154,10 +140,11 @@ export class StepCalls {
   }
 
   #settle(call: Call, entry: StepEntry): void {
-    const { kind, position, isTimeout, isBare } = entry
-    if (kind === 'event' && isTimeout !== true) {
-      if (this.#lastCallTurn === call.turn) this.#readEvents.push(position)
-      else this.#offeredEvent = position
+    const { kind, position, isSleep, isTimeout, isBare } = entry
+    if (isSleep === true || isTimeout === true) this.events.noteProgress(this.turn)
+    else if (kind === 'event') {
+      call.eventAt = position
+      this.events.noteEvent(position, call.awaitedIn)
     }
     if (entry.error !== undefined) {
       const error = buildStepError(entry)

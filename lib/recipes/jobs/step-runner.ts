@@ -17,7 +17,7 @@
  * 2. No step starts unless its result can be recorded: `#startDue`.
  * 3. Attempts belong to a step. A throw, a timeout and a crash all count, and the function can catch the last
  *    failure: step-tasks.ts and step-attempts.ts.
- * 4. An event is never confused with a timeout, and an accepted event is never dropped: step-calls.ts,
+ * 4. An event is never confused with a timeout, and an accepted event is never dropped: step-events.ts,
  *    step-handover.ts and the state machine's `StepHistory.send`.
  * 5. Replaying a recorded call cannot fail because its arguments have changed: `step`, `wait` and `child` evaluate
  *    their arguments only if the call is not recorded.
@@ -107,7 +107,7 @@ export class StepRunner {
     this.#journal = journal
     this.#firstPosition = journal.position
     this.#activeAt = clock.now()
-    this.#calls = new StepCalls(journal, this.#wake)
+    this.#calls = new StepCalls(journal, this.#wake, () => this.#isInsideStep)
     this.#writer = new StepWriter(host, journal)
     this.#attempts = new StepAttempts(host, journal, this.#writer)
     const listener = { onDue: (task: Task) => this.#enqueue(task), onChange: this.#wake }
@@ -194,10 +194,14 @@ export class StepRunner {
   }
 
   beginReplacement(): Handover {
-    if (!this.#isInsideStep) this.#calls.noteReaction()
+    const { events, turn } = this.#calls
+    if (!this.#isInsideStep) {
+      events.noteProgress(turn)
+      events.confirm()
+    }
     this.#holds += 1
     this.#replacements += 1
-    return { key: this.#host.run.key, read: this.#calls.readEvents }
+    return { key: this.#host.run.key, read: events.read }
   }
 
   endReplacement(isReplaced: boolean): void {
@@ -285,6 +289,7 @@ export class StepRunner {
       }
       // Each pending wait, which includes this call if it is one, will add one node for its outcome.
       const reserved = executing.size + this.#writer.size + this.#waits.pending.size + 2 * this.#submissions
+      if (isStep) this.#calls.events.confirm()
       const nodes = isStep ? this.#tasks.countNodes(start) : start.nodes - 1
       if (this.#journal.position + reserved + nodes > historyNodesMax) this.#stop({ error: historyFullError() })
       else if (isStep) this.#tasks.start(start)
@@ -424,7 +429,7 @@ export class StepRunner {
   /** Delivers one outcome, or starts and writes what is due, or rests. */
   async #advance(): Promise<void> {
     this.#isChanged = false
-    this.#calls.endTurn()
+    this.#calls.events.endTurn()
     if (this.#settlement !== undefined && this.#state === 'running') this.#finish(this.#settlement)
     this.#limitFunction(false)
     if (this.#holds === 0 && this.#deliver()) return

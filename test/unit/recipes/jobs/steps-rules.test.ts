@@ -239,6 +239,73 @@ describe('an event', () => {
       assert.deepEqual(await result(), ['now', 'none'])
     })
 
+  type Round = (run: JobRun, pause: (name: string) => Promise<unknown>, renew: () => Promise<void>) => Promise<unknown>
+  /** Each round receives the event `e` 150 ms after its start. A pause is a step of 100 ms. */
+  const rounds: Record<string, [isCarried: boolean, round: Round]> = {
+    'is awaited long after its call': [
+      false,
+      async (run, pause, renew) => {
+        const event = run.waitFor('e')
+        for (const name of ['a', 'b', 'c']) await pause(name)
+        await event
+        await run.step('renew', renew)
+      },
+    ],
+    'is awaited together with a later step': [
+      false,
+      async (run, pause, renew) => {
+        const event = run.waitFor('e')
+        await pause('a')
+        await Promise.all([event, pause('b')])
+        await run.step('renew', renew)
+      },
+    ],
+    'is awaited by the step that replaces the job': [
+      false,
+      (run, _, renew) => {
+        const event = run.waitFor('e')
+        return run.step('renew', () => event.then(renew))
+      },
+    ],
+    'is never awaited': [
+      true,
+      async (run, _, renew) => {
+        void run.waitFor('e')
+        await run.sleep('month', 300)
+        await run.step('renew', renew)
+      },
+    ],
+    'has lost a race beside a slower branch': [
+      true,
+      async (run, _, renew) => {
+        await Promise.all([Promise.race([run.waitFor('e'), run.sleep('short', 50)]), run.sleep('long', 300)])
+        await run.step('renew', renew)
+      },
+    ],
+    'sets a flag after the replacing step has started': [
+      true,
+      async (run, pause, renew) => {
+        await pause('a')
+        void run.waitFor('e').then(() => {})
+        await run.step('renew', renew)
+      },
+    ],
+  }
+  for (const [title, [isCarried, round]] of Object.entries(rounds))
+    test(`${isCarried ? 'reaches' : 'does not reach'} the next round if it ${title}`, async (ensemble, [a]) => {
+      const renew = async (): Promise<void> => {
+        await ensemble.sleep(100)
+        await a.jobs('orders').submit(2, { id: 'x', replace: true })
+      }
+      const { job, result } = await start(ensemble, async (value, run) => {
+        if (value === 2) return (await run.waitFor('e', { timeoutMs: 9 })) ?? false
+        return round(run, (name) => run.step(name, () => ensemble.sleep(100)), renew)
+      })
+      await ensemble.advance(150)
+      assert.equal(await ensemble.until(job.send('e')), true)
+      assert.equal(await result(), isCarried)
+    })
+
   it("from an operator must be JSON if the job's value or its worker is", () => {
     const number = new TextEncoder().encode('42')
     assert.throws(() => encodedLike(number, 'yes'), /must be JSON/)
@@ -262,6 +329,39 @@ describe('a recorded call', () => {
     })
     assert.deepEqual([await result(), errors], [10.5, []])
   })
+})
+
+describe('the result of a step', () => {
+  it('fails the job at once and names the fix if valueEncoding cannot store it', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const jobs = ensemble.coords[0].jobs('orders')
+    let charges = 0
+    const worker = await ensemble.until(jobs.work((_, run) => run.step('charge', () => ({ id: ++charges })) as never))
+    worker.on('failed', () => {})
+    const job = await ensemble.until(jobs.submit(new Uint8Array(1)))
+    await assert.rejects(ensemble.until(job.result()), /the step has run, but .* valueEncoding: 'json'/)
+    assert.equal(charges, 1)
+  })
+})
+
+describe('the result of a child job', () => {
+  for (const isAwaited of [false, true])
+    test(`is not held up by 20 old children that are ${isAwaited ? 'also' : 'not'} awaited`, async (ensemble, [a]) => {
+      await ensemble.until(a.jobs('parcels').work(() => ensemble.sleep(300)))
+      let receivedAt = Number.POSITIVE_INFINITY
+      await start(ensemble, async (_, run) => {
+        const old = Array.from({ length: 20 }, (_, index) => run.child(`${index}`, a.jobs('unserved'), index))
+        if (isAwaited) void Promise.all(old)
+        await run.waitFor('go')
+        await run.child('quick', a.jobs('parcels'), 1)
+        receivedAt = ensemble.now
+      })
+      await ensemble.advance(60_000)
+      const sentAt = ensemble.now
+      await ensemble.until(a.jobs('orders').job('x').send('go'))
+      await ensemble.advance(5000)
+      assert.ok(receivedAt - sentAt < (isAwaited ? 1500 : 500), `${receivedAt - sentAt} virtual ms`)
+    })
 })
 
 describe('a loop of short waits', () => {
