@@ -47,7 +47,7 @@ export const recipes: readonly Case[] = [
   ),
   {
     name: 'topic: single messages beside many subscriptions',
-    size: 1000,
+    size: 3334,
     prepare: async (coord, count) => {
       let onMessage = nothing
       await each(count, (index) => coord.topic(`/users/${index}`).subscribe(() => onMessage()))

@@ -13,6 +13,7 @@ import { type Figures, leastOf, measure, warmUp } from './measure.ts'
 import { operators } from './operators.ts'
 import { type Place, places } from './places.ts'
 import { recipes } from './recipes.ts'
+import { steps } from './steps.ts'
 
 const factor = 3
 /** The limit for the ratio of 3N to N, between linear (3) and quadratic (9). */
@@ -74,7 +75,9 @@ export async function runGrowth(args: readonly string[]): Promise<boolean> {
   const { values } = parseArgs({ args: [...args], options })
   const { place, only, short } = values
   if (place !== '' && !isPlace(place)) throw new TypeError(`--place must be one of ${Object.keys(places).join(', ')}`)
-  const all = [...calls, ...recipes, ...operators, ...gateway, ...hostile].filter(({ name }) => name.includes(only))
+  const all = [...calls, ...recipes, ...steps, ...operators, ...gateway, ...hostile].filter(({ name }) =>
+    name.includes(only),
+  )
   const runs: readonly (readonly [Place, readonly Case[]])[] =
     place === ''
       ? [
