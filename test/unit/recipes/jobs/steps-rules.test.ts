@@ -339,7 +339,7 @@ describe('the result of a step', () => {
     const worker = await ensemble.until(jobs.work((_, run) => run.step('charge', () => ({ id: ++charges })) as never))
     worker.on('failed', () => {})
     const job = await ensemble.until(jobs.submit(new Uint8Array(1)))
-    await assert.rejects(ensemble.until(job.result()), /the step has run, but .* valueEncoding: 'json'/)
+    await assert.rejects(ensemble.until(job.result()), /the step has run, but .* set valueEncoding .*'json'/)
     assert.equal(charges, 1)
   })
 })
