@@ -12,7 +12,9 @@ export interface ArchiveSettings {
   readonly formerSecrets: readonly string[]
 }
 
-const callMs = 10_000
+const deleteMs = 10_000
+/** The timeout of a download or a listing. */
+export const readMs = 30_000
 /** A small upload times out sooner, so that one lost request does not delay the following segments for long. */
 const putMsOf = ({ length }: Uint8Array): number => 3000 + Math.ceil(length / 512)
 
@@ -32,7 +34,7 @@ export class ArchiveStore {
   }
 
   async get(name: string, signal: AbortSignal): Promise<Buffer> {
-    const bytes = await this.#call(3 * callMs, signal, (limit) => this.#port.get(name, limit))
+    const bytes = await this.#call(readMs, signal, (limit) => this.#port.get(name, limit))
     if (bytes === undefined) throw new Error(`${name} is missing`)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
@@ -41,8 +43,8 @@ export class ArchiveStore {
     return decodeHead(name, await this.get(name, signal))
   }
 
-  async list(signal: AbortSignal): Promise<Listing> {
-    return parseListing(await this.#call(3 * callMs, signal, (limit) => this.#port.list(limit)))
+  async list(signal: AbortSignal, timeoutMs: number = readMs): Promise<Listing> {
+    return parseListing(await this.#call(timeoutMs, signal, (limit) => this.#port.list(limit)))
   }
 
   /** Makes one call of each kind. The written object is never deleted, because other processes are reading it. */
@@ -54,7 +56,7 @@ export class ArchiveStore {
   }
 
   delete(name: string, signal: AbortSignal): Promise<void> {
-    return this.#call(callMs, signal, (limit) => this.#port.delete(name, limit))
+    return this.#call(deleteMs, signal, (limit) => this.#port.delete(name, limit))
   }
 
   async #call<T>(ms: number, signal: AbortSignal, call: (limit: AbortSignal) => Promise<T>): Promise<T> {

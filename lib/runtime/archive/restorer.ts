@@ -2,6 +2,7 @@
  * Reads the archive before this process records a new ensemble (rule A4). The restore runs beside the lease loop, so
  * that it can be abandoned as soon as a leader returns or another process is faster.
  */
+import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
 import { messageOf } from '../../base/errors.ts'
 import { oneLine } from '../../base/foreign-text.ts'
 import { zxidZero } from '../../base/zxid.ts'
@@ -26,6 +27,9 @@ export interface RestorerContext {
 
 /** How long after a restore the new ensemble may take to start, before the join times out. */
 const startingMs = 30_000
+/** How many downloads extend the join timeout. Those of a damaged archive would otherwise extend it for ever. */
+const downloadsMax = 3
+const retryMs: BackoffRange = { first: 1000, max: 30_000 }
 
 export class Restorer {
   /** The result of the last restore, until `reset`. */
@@ -35,6 +39,8 @@ export class Restorer {
   #state: ReplicatedState | undefined
   #failure: string | undefined
   #busyUntil = Number.NEGATIVE_INFINITY
+  #downloads = 0
+  #backoff: { readonly ms: number; readonly until: number } | undefined
 
   constructor(context: RestorerContext) {
     this.#context = context
@@ -52,9 +58,10 @@ export class Restorer {
     )
   }
 
-  /** Starts the restore, unless it is already running. */
+  /** Starts the restore, unless it is already running or has just failed. */
   start(request: Request): void {
     if (this.#running?.key === request.key) return
+    if (this.#backoff !== undefined && this.#context.clock.now() < this.#backoff.until) return
     this.#cancel()
     const cancel = new AbortController()
     this.#running = { key: request.key, cancel }
@@ -74,6 +81,8 @@ export class Restorer {
   reset(): void {
     this.#cancel()
     this.#failure = undefined
+    this.#backoff = undefined
+    this.#downloads = 0
   }
 
   #cancel(): void {
@@ -96,7 +105,8 @@ export class Restorer {
           `v1/${seriesOf(chain.head)}/ was written with another secret. Give each environment its own archive. If you have replaced the secret, pass the old one as formerSecret`,
         )
       signal.throwIfAborted()
-      if (this.#failure === undefined) this.#busyUntil = Number.POSITIVE_INFINITY
+      this.#downloads += 1
+      if (this.#downloads <= downloadsMax) this.#busyUntil = Number.POSITIVE_INFINITY
       if (chain.end > request.ownZxid) replayed = await replayChain(store, chain, head, clock, signal)
     }
     signal.throwIfAborted()
@@ -109,9 +119,10 @@ export class Restorer {
   }
 
   #onFailed(error: unknown): void {
-    const { store, warn } = this.#context
+    const { store, clock, warn } = this.#context
     const isFirst = this.#failure === undefined
-    this.#busyUntil = Number.NEGATIVE_INFINITY
+    const ms = nextBackoffMs(retryMs, this.#backoff?.ms ?? 0)
+    this.#backoff = { ms, until: clock.now() + ms }
     this.#cancel()
     this.#failure = `no new ensemble starts, because the archive (${store.description}) cannot be restored: ${oneLine(messageOf(error))}`
     if (isFirst) warn(this.#failure)
@@ -123,7 +134,7 @@ export class Restorer {
  * chain becomes the origin of a new series, whose name the lease protocol chooses.
  */
 function advanceMark(mark: ArchiveMark | undefined, chain: Chain | undefined): ArchiveReading['mark'] {
-  if (chain === undefined || chain.end < (mark?.zxid ?? zxidZero)) return mark
+  if (chain === undefined) return mark
   const { head, end: zxid } = chain
   const isAdopted = seriesOf(head) !== mark?.series
   return {

@@ -24,13 +24,11 @@ export interface Expectation {
   readonly mark: ArchiveMark | undefined
   /** The ensemble in the lease record. */
   readonly cluster: string
-  /** The last zxid of the state that this process already has. */
-  readonly ownZxid: Zxid
 }
 
 export async function chooseChain(
   store: ArchiveStore,
-  { mark, cluster, ownZxid }: Expectation,
+  { mark, cluster }: Expectation,
   signal: AbortSignal,
 ): Promise<Chain | undefined> {
   const listing = await store.list(signal)
@@ -39,7 +37,8 @@ export async function chooseChain(
   if (mark === undefined) return chooseOnlySeries(others)
   // The recorded ensemble may have finished its first snapshot without moving the mark.
   const chain = findChain(listing, `${mark.series}/${cluster}`) ?? findChain(listing, mark.directory)
-  if (ownZxid < mark.zxid && (chain?.end ?? 0n) < mark.zxid) {
+  // This holds for a survivor too. With another store, it would miss the writes that were confirmed after the mark.
+  if ((chain?.end ?? 0n) < mark.zxid) {
     const found = chain === undefined ? 'has no complete snapshot' : `ends at zxid ${formatZxid(chain.end)}`
     throw new Error(
       `the bootstrap lease records data up to zxid ${formatZxid(mark.zxid as Zxid)}, but v1/${mark.directory}/ ${found}. Check the archive option, or put the missing objects back. To accept the loss, delete the lease record`,

@@ -14,15 +14,17 @@ export interface SnapshotUpload extends Pick<Head, 'keys' | 'origin'> {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly put: (name: string, bytes: Uint8Array) => Promise<void>
+  /** Whether the state may be uploaded as it is now. */
+  readonly mayBegin: () => boolean
   /** Called with the snapshot's zxid before any later entry is applied. */
   readonly onBegun?: ((zxid: Zxid) => void) | undefined
 }
 
-/** Resolves with the snapshot's zxid and the name of its head. */
+/** Resolves with the snapshot's zxid and the name of its head, or with undefined if it may not begin. */
 export async function uploadSnapshot(
-  { peer, directory, keys, origin, clock, entropy, put, onBegun }: SnapshotUpload,
+  { peer, directory, keys, origin, clock, entropy, put, mayBegin, onBegun }: SnapshotUpload,
   signal: AbortSignal,
-): Promise<{ readonly zxid: Zxid; readonly name: string }> {
+): Promise<{ readonly zxid: Zxid; readonly name: string } | undefined> {
   let frozen = peer.state.tryFreeze()
   for (; frozen === undefined; frozen = peer.state.tryFreeze()) {
     await sleep(clock, freezeRetryMs, signal)
@@ -55,6 +57,7 @@ export async function uploadSnapshot(
     if (parts.hasFailed) await parts.uploads
   }
   try {
+    if (!mayBegin()) return undefined
     onBegun?.(zxid)
     const isSound = (): boolean => peer.zab.health === 'sound'
     await writeSnapshot(write, { cluster: peer.status.cluster, wallMs, state, isSound }, signal)

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { joinEnsemble } from 'embedded-coord'
+import { epochOf } from '../../../lib/base/zxid.ts'
+import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
+import { parseListing } from '../../../lib/runtime/archive/layout.ts'
 import { ArchivedReplicas } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'
 
@@ -72,6 +76,22 @@ describe('the archive', () => {
     assert.equal(replicas.names.filter((name) => name.includes('.head.')).length, 2)
   }).timeout(60_000)
 
+  it('writes a snapshot only after 1,024 small uploads', async () => {
+    await using replicas = new ArchivedReplicas()
+    const { coord } = await replicas.join()
+    const heads = new Set<string>()
+    replicas.faultOf = (_, __, name) => void (name.includes('.head.') && heads.add(name))
+    await replicas.until(coord.durably(() => coord.create('/a', 0)))
+    const writeUntil = async (count: number): Promise<void> => {
+      while ((await replicas.until(coord.durably(() => coord.setData('/a', 0)))).version < count);
+      await replicas.advance(61_000)
+    }
+    await writeUntil(1000)
+    assert.equal(heads.size, 1)
+    await writeUntil(1050)
+    assert.equal(heads.size, 2)
+  }).timeout(60_000)
+
   it('restores the objects and the lease record of format 1', async () => {
     const file = new URL('archive-format-1.json', import.meta.url)
     await using replicas = new ArchivedReplicas()
@@ -105,6 +125,56 @@ describe('the archive', () => {
     const next = await replicas.join()
     assert.ok((await has(replicas, next, '/adopted')) && (await has(replicas, next, '/logged')))
     assert.equal(await replicas.until(new Promise((resolve) => void next.coord.jobs('orders').work(resolve))), 7)
+  })
+
+  describe('a clean stop', () => {
+    async function expectKept(replicas: ArchivedReplicas, replica: Replica): Promise<void> {
+      await replicas.until(replica.coord.create('/last', 1))
+      await replicas.close(replica)
+      heal(replicas)
+      const next = await replicas.join()
+      assert.ok(await has(replicas, next, '/last'))
+      assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
+    }
+
+    it('does not wait for the deletion of earlier ensembles', async () => {
+      await using replicas = new ArchivedReplicas()
+      const first = await replicas.join()
+      for (let count = 0; count < 20; count += 1) await confirm(replicas, first, `/${count}`)
+      await replicas.close(first)
+      replicas.faultOf = (_, call) => (call === 'delete' ? { requestMs: 5000 } : undefined)
+      await writeAndClose(replicas, '/second')
+      const third = await replicas.join()
+      await confirm(replicas, third, '/third')
+      assert.ok(replicas.names.filter((name) => name.includes(`/${first.coord.member.clusterId}/0`)).length > 15)
+      await expectKept(replicas, third)
+    })
+
+    for (const when of ['before', 'after'])
+      it(`keeps the last writes if listings become slow ${when} the first upload`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.start()
+        if (when === 'after') await replicas.until(replica.coord.ready()).then(() => confirm(replicas, replica, '/a'))
+        else await replicas.waitFor(() => replicas.lease.text?.includes('"bid"') === true)
+        const isLeading = (): boolean => replicas.record.cluster !== ''
+        replicas.faultOf = (_, call) => (call === 'list' && isLeading() ? { replyMs: 14_000 } : undefined)
+        await replicas.until(replica.coord.ready())
+        await expectKept(replicas, replica)
+      })
+
+    it('holds off a successor until a long upload has ended', async () => {
+      await using replicas = new ArchivedReplicas()
+      const old = await replicas.join()
+      await confirm(replicas, old, '/first')
+      replicas.faultOf = (_, call) => (call === 'put' ? { requestMs: 2800 } : undefined)
+      for (let count = 0; count < 20; count += 1) await replicas.until(old.coord.setData('/first', 'x'.repeat(1e6)))
+      await replicas.until(old.coord.create('/last', 1))
+      const closing = old.coord.close()
+      await replicas.advance(500)
+      const next = await replicas.join()
+      await replicas.until(closing)
+      assert.ok(await has(replicas, next, '/last'))
+    })
   })
 
   describe('durably', () => {
@@ -258,6 +328,37 @@ describe('the archive', () => {
       assert.ok(replicas.names.filter((name) => name.includes('.part.')).length <= 2)
     }).timeout(60_000)
 
+    for (const effect of ['step', 'child'])
+      it(`do not time out while a ${effect} waits for the archive`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.join()
+        const [jobs, children] = [replica.coord.jobs('orders'), replica.coord.jobs('children')]
+        const failures: unknown[] = []
+        await replicas.until(children.work(() => 7))
+        const working = jobs.work(
+          (_, run) => (effect === 'step' ? run.step('a', () => 7, { attempts: 1 }) : run.child('a', children, 1)),
+          { timeoutMs: 2000 },
+        )
+        ;(await replicas.until(working)).on('failed', (error) => failures.push(error))
+        await confirm(replicas, replica, '/first')
+        failPuts(replicas)
+        const job = await replicas.until(jobs.submit(1))
+        await replicas.advance(10_000)
+        heal(replicas)
+        assert.deepEqual([await replicas.until(job.result()), failures], [7, []])
+      })
+
+    it('time out in a step that hangs after the wait', async () => {
+      await using replicas = new ArchivedReplicas()
+      const jobs = (await replicas.join()).coord.jobs('orders')
+      const worker = await replicas.until(
+        jobs.work((_, run) => run.step('a', ({ signal }) => once(signal, 'abort')), { timeoutMs: 2000 }),
+      )
+      const failed = new Promise((resolve) => worker.on('failed', resolve))
+      await replicas.until(jobs.submit(1))
+      assert.match(String(await replicas.until(failed)), /longer than its limit/)
+    })
+
     it('keep running steps under a leader without the option', async () => {
       await using replicas = new ArchivedReplicas()
       replicas.objects = undefined
@@ -287,6 +388,71 @@ describe('the archive', () => {
       await replicas.close(next)
       replicas.lease.set(undefined)
       assert.ok(await has(replicas, await replicas.join(), '/later'))
+    })
+
+    it('waits if a survivor has reached the mark, but its store has not', async () => {
+      await using replicas = new ArchivedReplicas()
+      const { objects } = replicas
+      const pair = [await replicas.join(), await replicas.join()] as const
+      replicas.objects = new Map()
+      const survivor = await replicas.join()
+      await confirm(replicas, survivor, '/first')
+      await replicas.advance(3000)
+      const reconnect = replicas.isolate(survivor)
+      await confirm(replicas, pair[0], '/confirmed')
+      replicas.crash(...pair)
+      await replicas.advance(20_000)
+      assert.match(survivor.coord.explain().reason, /has no complete snapshot/)
+      reconnect()
+      replicas.crash(survivor)
+      replicas.objects = objects
+      assert.ok(await has(replicas, await replicas.join(), '/confirmed'))
+    })
+
+    it("never finds another leader's epoch in the store of a deposed leader", async () => {
+      await using replicas = new ArchivedReplicas()
+      const objects = replicas.objects as Map<string, Uint8Array>
+      const isSlow = (process: string, name: string): boolean => process === 'r1' && name.includes('.head.')
+      replicas.faultOf = (process, call, name) => (call === 'get' && isSlow(process, name) ? { replyMs: 20_000 } : {})
+      const deposed = await replicas.join()
+      const { epoch } = replicas.record
+      replicas.objects = new Map()
+      const [next] = [await replicas.join(), await replicas.join()]
+      await replicas.waitFor(() => next.coord.member.role === 'follower')
+      await replicas.until(next.coord.transferLeadership(next.name))
+      await replicas.advance(1500)
+      await confirm(replicas, next, '/a')
+      await replicas.advance(25_000)
+      await replicas.close(deposed)
+      const epochs = parseListing([...objects.keys()]).objects.map(({ zxid }) => epochOf(zxid))
+      assert.deepEqual(new Set(epochs), new Set([epoch]))
+    })
+
+    it('backs off while the archive cannot be restored, and lets the join time out', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      let downloads = 0
+      replicas.faultOf = (_, __, name) => {
+        if (name.includes('.head.')) downloads += 1
+        return name.includes('.part.') ? { failure: 'rejected' } : undefined
+      }
+      await assert.rejects(replicas.start({ waitFor: 'quorum' }), { code: 'COORD_TIMEOUT', message: /access denied/ })
+      assert.ok(downloads <= 7, `${downloads} downloads`)
+    })
+
+    it('builds the tree only once', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      const { finish } = TreeRestoration.prototype
+      const trees = new Set<unknown>()
+      using _ = { [Symbol.dispose]: () => void Object.assign(TreeRestoration.prototype, { finish }) }
+      TreeRestoration.prototype.finish = function () {
+        const restored = finish.call(this)
+        trees.add(restored.tree)
+        return restored
+      }
+      const next = await replicas.join()
+      assert.ok(trees.size === 1 && trees.has(next.machine.member?.state.tree))
     })
 
     it('names a damaged object, and starts empty once the objects and the record are deleted', async () => {
@@ -417,6 +583,16 @@ describe('the archive', () => {
         call === 'list' ? { replyMs: 5000 } : call === 'get' ? { replyMs: 20_000 } : undefined
       await replicas.start()
       assert.ok(await has(replicas, await replicas.start({ waitFor: 'quorum' }), '/a'))
+    })
+
+    it('outlasts the join timeout after a failed call too', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      const healsAt = replicas.now + 2000
+      replicas.faultOf = (_, call) =>
+        replicas.now < healsAt ? { failure: 'rejected' } : call === 'get' ? { replyMs: 25_000 } : undefined
+      assert.ok(await has(replicas, await replicas.start({ waitFor: 'quorum' }), '/a'))
+      assert.ok(replicas.now - healsAt > 60_000)
     })
   })
 
