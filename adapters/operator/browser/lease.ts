@@ -23,7 +23,7 @@ export function leaseWarnings({ bootstrapLease, serving, at }: LeaseOverview): r
   // Warn only if there is a quorum. Without a quorum, the page's headline already reports this failure.
   if (serving && failure !== undefined) warnings.push(`This member cannot access the bootstrap lease: ${failure}`)
   const archiveFailure = bootstrapLease?.archive?.failure
-  if (archiveFailure !== undefined) warnings.push(`The archive is not in use: ${archiveFailure}`)
+  if (archiveFailure !== undefined) warnings.push(`Writes may not reach the archive: ${archiveFailure}`)
   const isComplete = predecessor?.ending === 'closed' && predecessor.keptZxid !== '0'
   if (predecessor !== undefined && !isComplete && at - replacedAt < replacedMs) {
     const loss = predecessor.keptZxid === '0' ? 'All previous data was lost' : 'The last writes may be missing'
@@ -41,4 +41,8 @@ export function leaseAgeText({ bootstrapLease, role }: LeaseOverview): string | 
   if (bootstrapLease === undefined) return undefined
   const isFollowing = role === 'follower' || role === 'observer'
   return isFollowing ? 'renewed by the leader' : `renewed ${duration(bootstrapLease.ageMs)} ago`
+}
+
+export function archiveLagText({ bootstrapLease }: LeaseOverview): string | undefined {
+  return bootstrapLease?.archive && `${duration(bootstrapLease.archive.lagMs)} behind`
 }

@@ -4,7 +4,7 @@ import type { EventView, WorkList } from '../../../../adapters/operator/answers.
 import { addressOf, hrefIn, hrefOf } from '../../../../adapters/operator/browser/address.ts'
 import { withoutRandomness } from '../../../../adapters/operator/browser/format.ts'
 import { incidentsOf } from '../../../../adapters/operator/browser/incidents.ts'
-import { leaseAgeText, leaseWarnings } from '../../../../adapters/operator/browser/lease.ts'
+import { archiveLagText, leaseAgeText, leaseWarnings } from '../../../../adapters/operator/browser/lease.ts'
 import { troublesOf } from '../../../../adapters/operator/browser/troubles.ts'
 import { visible } from '../../../../adapters/operator/browser/visible.ts'
 
@@ -69,6 +69,16 @@ describe('the dashboard', () => {
     const failing = { ...leader, bootstrapLease: { ...bootstrapLease, failure: 'HTTP 403' } }
     assert.deepEqual(leaseWarnings(failing), ['This member cannot access the bootstrap lease: HTTP 403'])
     assert.deepEqual([leaseWarnings(leader), leaseWarnings({ ...failing, serving: false })], [[], []])
+  })
+
+  it('shows how far the archive is behind, and why', () => {
+    const withArchive = (failure: string | undefined) => {
+      const archive = { description: 'a bucket', lagMs: 120_000, failure, isRestoring: false }
+      return { ...leader, bootstrapLease: { ...bootstrapLease, archive } }
+    }
+    assert.deepEqual([archiveLagText(withArchive(undefined)), archiveLagText(leader)], ['2 min behind', undefined])
+    assert.deepEqual(leaseWarnings(withArchive(undefined)), [])
+    assert.deepEqual(leaseWarnings(withArchive('HTTP 403')), ['Writes may not reach the archive: HTTP 403'])
   })
 
   it('shows a data loss warning for one hour after a new ensemble replaces a lost ensemble', () => {
