@@ -70,8 +70,9 @@ export function s3Archive(s3: S3Api, location: S3Location): Archive {
         for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(Prefix.length))
         token = page.NextContinuationToken
         if (token) continue
-        // An incomplete listing would look like lost data.
-        if (page.IsTruncated === true) throw new Error('the S3 listing is truncated, but has no continuation token')
+        // An incomplete listing would look like lost data. A response with status 200 may hold no listing at all.
+        if (page.IsTruncated !== false)
+          throw new Error('the S3 response is not a complete listing. Check the endpoint of the client')
         return names
       }
     },

@@ -1,9 +1,10 @@
 /** Tests both archives against real servers on loopback: PostgreSQL, and SeaweedFS with the AWS SDK. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createServer as createHttpServer } from 'node:http'
 import { createRequire } from 'node:module'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { joinEnsemble } from 'embedded-coord'
 import { type S3Api, s3Archive } from 'embedded-coord/adapters/archive-s3'
 import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
@@ -17,16 +18,17 @@ import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
-import { requireStore } from '../bootstrap-lease/programs.ts'
+import { programPath, requireStore } from '../bootstrap-lease/programs.ts'
 
 const { signal } = new AbortController()
 
-/** Finds `weed` on PATH, or installs it from conda-forge into the folder. */
-function findSeaweedFs(folder: TempFolder): string | undefined {
-  if (spawnSync('weed', ['version']).error === undefined) return 'weed'
-  const flags = ['--yes', '--quiet', '--prefix', folder.at('env'), '--override-channels', '--channel', 'conda-forge']
-  const { status } = spawnSync('micromamba', ['create', ...flags, 'seaweedfs=4'], { timeout: 300_000 })
-  return status === 0 ? folder.at('env', 'bin', 'weed') : undefined
+/** Creates a client for a server on loopback. It has dummy credentials, and does not query the metadata service. */
+function connectS3(server: Server): S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void } {
+  process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
+  const { S3 } = createRequire(`${installAlone('@aws-sdk/client-s3')}/`)('@aws-sdk/client-s3')
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+  return new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true, defaultsMode: 'standard' })
 }
 
 /** Scales a service to zero and back, with a remote client that waits for the archive. */
@@ -95,7 +97,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
   this.timeout(180_000)
   let folder: TempFolder | undefined
   let weed: ChildProcess | undefined
-  let s3: S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void }
+  let s3: ReturnType<typeof connectS3>
   let [count, s3Port, isDown] = [0, 0, false]
   const sockets = new Set<Socket>()
   /** Stands between the client and the server, to simulate an outage. */
@@ -111,12 +113,8 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
 
   before(async function () {
     this.timeout(480_000)
+    requireStore(this, 'seaweedfs')
     folder = new TempFolder()
-    const program = findSeaweedFs(folder)
-    if (program === undefined) {
-      console.log('      skipped, since weed is not on PATH, and micromamba could not install seaweedfs')
-      this.skip()
-    }
     const ports = await freePorts(8)
     s3Port = ports[6] as number
     const flags = ['master', 'volume', 'filer', 's3'].flatMap((part, index) => [
@@ -124,7 +122,6 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
       `-${part}.port.grpc=${ports[2 * index + 1]}`,
     ])
     const local = ['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-master.telemetry=false', '-s3.port.iceberg=0']
-    const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
     const env = { PATH: process.env['PATH'], AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }
     const args = [
       'server',
@@ -135,12 +132,9 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
       ...local,
       ...flags,
     ]
-    weed = spawn(program, args, { cwd: folder.path, env, stdio: 'ignore' })
+    weed = spawn(programPath('seaweedfs', 'weed'), args, { cwd: folder.path, env, stdio: 'ignore' })
     await once(proxy.listen(0, '127.0.0.1'), 'listening')
-    process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
-    const { S3 } = createRequire(`${installAlone('@aws-sdk/client-s3')}/`)('@aws-sdk/client-s3')
-    const endpoint = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
-    s3 = new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true, defaultsMode: 'standard' })
+    s3 = connectS3(proxy)
     while ((await s3.createBucket({ Bucket: 'shop' }).catch(() => undefined)) === undefined) {
       assert.equal(weed.exitCode, null, 'SeaweedFS has exited')
       await new Promise((resolve) => setTimeout(resolve, 300))
@@ -178,4 +172,49 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
 
   it('keeps the data of a service that scales to zero', () =>
     scaleToZero(s3Archive(s3, { bucket: 'shop', prefix: 'service' })))
+})
+
+describe('s3Archive, with the AWS SDK and scripted responses', function () {
+  this.timeout(180_000)
+  const responses: [status: number, body: string][] = []
+  const server = createHttpServer((request, response) => {
+    const [status, body] = responses.shift() ?? [400, '']
+    request.resume().on('end', () => response.writeHead(status).end(body))
+  })
+  const failure = (code: string): string => `<Error><Code>${code}</Code><Message>${code}</Message></Error>`
+  const page = (key: string, isTruncated: boolean, more = ''): string =>
+    `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated>${more}<Contents><Key>p/${key}</Key></Contents></ListBucketResult>`
+  let s3: ReturnType<typeof connectS3>
+  let archive: Archive
+
+  before(async () => {
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    s3 = connectS3(server)
+    archive = s3Archive(s3, { bucket: 'shop', prefix: 'p' })
+  })
+  after(() => {
+    s3?.destroy()
+    server.close()
+  })
+
+  it('retries a throttled upload and a failed page', async () => {
+    responses.push([503, failure('SlowDown')], [200, ''])
+    await archive.put('a', new Uint8Array(1), signal)
+    const token = '<NextContinuationToken>t</NextContinuationToken>'
+    responses.push([200, page('a', true, token)], [500, failure('InternalError')], [200, page('b', false)])
+    assert.deepEqual(await archive.list(signal), ['a', 'b'])
+  })
+
+  it('does not mistake another response with status 200 for a complete listing', async () => {
+    for (const body of ['', '<html><body>Sign in</body></html>', page('a', true)]) {
+      responses.push([200, body])
+      await assert.rejects(archive.list(signal), /not a complete listing/)
+    }
+  })
+
+  it('distinguishes a missing object from a denied request', async () => {
+    responses.push([404, failure('NoSuchKey')], [403, failure('AccessDenied')])
+    assert.equal(await archive.get('a', signal), undefined)
+    await assert.rejects(archive.get('a', signal), /AccessDenied.*s3:ListBucket/)
+  })
 })

@@ -1,4 +1,4 @@
-/** Finds or installs the servers that store bootstrap leases in these tests. */
+/** Finds or installs the servers that store bootstrap leases and archives in these tests. */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -20,6 +20,7 @@ const isFull = Boolean(process.env['CI_FULL'])
 const controllers = ['kube-controller-manager', 'kube-scheduler', 'kubectl']
 
 let kubernetes: Installation | undefined
+let seaweedFs: Installation | undefined
 
 function findPostgres(): Installation {
   const directory = directoryWith(['initdb', 'postgres'], [...debianDirectories, ...searchPath])
@@ -31,29 +32,39 @@ function findPgBouncer(): Installation {
   return directory === undefined ? { reason: 'PgBouncer is missing: apt-get install -y pgbouncer' } : { directory }
 }
 
-/** Finds the control plane and `kubectl` on PATH, or installs them from conda-forge into a temporary folder. */
-function findKubernetes(): Installation {
-  const directory = directoryWith(['kube-apiserver', 'etcd', ...(isFull ? controllers : [])])
+/** Finds the programs on PATH, or installs the packages from conda-forge into a temporary folder. */
+function findOrInstall(programs: readonly string[], packages: readonly string[]): Installation {
+  const directory = directoryWith(programs)
   if (directory !== undefined) return { directory }
+  const names = programs.join(', ')
   if (process.platform !== 'linux' || directoryWith(['micromamba']) === undefined)
-    return {
-      reason: 'no directory on PATH has kube-apiserver and etcd, and installing them needs Linux and micromamba',
-    }
+    return { reason: `no directory on PATH has ${names}, and the installation needs Linux and micromamba` }
   const folder = new TempFolder()
   process.once('exit', () => folder[Symbol.dispose]())
   const flags = ['--yes', '--quiet', '--prefix', folder.at('env'), '--override-channels', '--channel', 'conda-forge']
-  const args = ['create', ...flags, 'kubernetes-server=1.34', 'etcd', ...(isFull ? ['kubernetes-client=1.34'] : [])]
+  const args = ['create', ...flags, ...packages]
   const { status, stderr, error } = spawnSync('micromamba', args, { encoding: 'utf8', timeout: 300_000 })
   if (status === 0) return { directory: folder.at('env', 'bin') }
-  return { reason: `micromamba could not install kubernetes-server and etcd: ${error?.message ?? stderr.trim()}` }
+  return { reason: `micromamba could not install ${packages.join(', ')}: ${error?.message ?? stderr.trim()}` }
+}
+
+function findKubernetes(): Installation {
+  return findOrInstall(
+    ['kube-apiserver', 'etcd', ...(isFull ? controllers : [])],
+    ['kubernetes-server=1.34', 'etcd', ...(isFull ? ['kubernetes-client=1.34'] : [])],
+  )
 }
 
 export type StoreKind = 'postgres' | 'kubernetes'
-type Server = StoreKind | 'pgbouncer'
+type Server = StoreKind | 'pgbouncer' | 'seaweedfs'
 
 function installationOf(store: Server): Installation {
   if (store === 'postgres') return findPostgres()
   if (store === 'pgbouncer') return findPgBouncer()
+  if (store === 'seaweedfs') {
+    seaweedFs ??= findOrInstall(['weed'], ['seaweedfs=4'])
+    return seaweedFs
+  }
   kubernetes ??= findKubernetes()
   return kubernetes
 }
