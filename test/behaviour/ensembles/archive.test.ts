@@ -443,7 +443,7 @@ describe('the archive', () => {
     it('builds the tree only once', async () => {
       await using replicas = new ArchivedReplicas()
       await writeAndClose(replicas, '/a')
-      const { finish } = TreeRestoration.prototype
+      const finish = Reflect.get(TreeRestoration.prototype, 'finish')
       const trees = new Set<unknown>()
       using _ = { [Symbol.dispose]: () => void Object.assign(TreeRestoration.prototype, { finish }) }
       TreeRestoration.prototype.finish = function () {
