@@ -21,11 +21,13 @@ import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
 import { programPath, requireStore } from '../bootstrap-lease/programs.ts'
 
 const { signal } = new AbortController()
+let sdkFolder: string | undefined
 
 /** Creates a client for a server on loopback. It has dummy credentials, and does not query the metadata service. */
 function connectS3(server: Server): S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void } {
   process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
-  const { S3 } = createRequire(`${installAlone('@aws-sdk/client-s3')}/`)('@aws-sdk/client-s3')
+  sdkFolder ??= installAlone('@aws-sdk/client-s3')
+  const { S3 } = createRequire(`${sdkFolder}/`)('@aws-sdk/client-s3')
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
   return new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true, defaultsMode: 'standard' })
