@@ -78,19 +78,17 @@ describe('explain()', () => {
     assert.deepEqual(missingOf(a), ['b: lostMemory', 'c: lostMemory'])
   })
 
-  it('never places a member that restarts with its store in another ensemble', async () => {
-    await using ensemble = await createTestEnsemble({ seed: 3, durable: true, networkDelayMs: 20 })
-    const [leader, follower] = leaderFirst(ensemble.coords)
-    ensemble.crash(follower)
-    await ensemble.advance(5000)
-    const restarted = ensemble.restart(follower)
+  it('does not place a member in another ensemble while its link is being set up', async () => {
+    await using ensemble = await createTestEnsemble({ seed: 3, networkDelayMs: 20 })
+    const [a, b] = ensemble.coords
+    ensemble.reset(a, b)
+    // One end of a link is up before the other end can announce its ensemble.
     const reasons = new Set<string>()
-    for (let ms = 0; ms < 2000; ms += 5) {
+    for (let ms = 0; ms < 3000; ms += 5) {
       await ensemble.advance(5)
-      for (const { why } of leader.explain().missing) reasons.add(why)
+      for (const coord of [a, b]) for (const { why } of coord.explain().missing) reasons.add(why)
     }
-    await ensemble.until(restarted)
-    assert.deepEqual([[...reasons], missingOf(leader)], [['unreachable'], []])
+    assert.deepEqual([[...reasons], missingOf(a), missingOf(b)], [['unreachable'], [], []])
   })
 
   it('sets noLeader to "noFounder" when no member that bootstrapped the ensemble is reachable', async () => {
