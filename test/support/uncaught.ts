@@ -1,5 +1,5 @@
 /** Captures uncaught errors and process warnings so that Mocha does not see them. */
-import { until } from '../integration/sockets/fixture.ts'
+import { until } from './until.ts'
 
 /** Calls `run` and collects uncaught errors and unhandled rejections until there are `count` of them. */
 export async function uncaughtDuring(count: number, run: () => Promise<void>): Promise<unknown[]> {

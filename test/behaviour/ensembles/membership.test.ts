@@ -4,6 +4,7 @@ import type { Coord, EnsembleMember } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { rejectsWith } from '../../integration/sockets/fixture.ts'
 import { leaderFirst, leaderOf, warningsOf } from '../../support/coords.ts'
+import { advanceUntil } from '../../support/until.ts'
 
 type HasMember = { readonly member: EnsembleMember }
 
@@ -13,15 +14,6 @@ function votersOf({ member }: HasMember): string[] {
     .filter(({ voter }) => voter)
     .map(({ name }) => name)
     .sort()
-}
-
-async function eventually(
-  ensemble: { advance(ms: number): Promise<void> },
-  isSo: () => boolean,
-  what: string,
-): Promise<void> {
-  for (let round = 0; round < 600 && !isSo(); round++) await ensemble.advance(100)
-  assert.ok(isSo(), what)
 }
 
 describe('automatic voter management', () => {
@@ -34,7 +26,7 @@ describe('automatic voter management', () => {
     await ensemble.advance(10_000)
     assert.equal(b.member.role, 'observer')
     await ensemble.join()
-    await eventually(ensemble, () => votersOf(a).length === 3, 'three vote')
+    await advanceUntil(ensemble, () => votersOf(a).length === 3, 'three vote')
     assert.deepEqual(votersOf(a), ['a', 'b', 'c'])
     assert.equal(sizes.has(2), false)
     // With three voters, the ensemble survives the failure of any member except the only founder.
@@ -56,11 +48,11 @@ describe('automatic voter management', () => {
     ensemble.crash(failed)
     await ensemble.advance(8_000)
     assert.equal(d.member.role, 'observer', 'not at once: it may come back')
-    await eventually(ensemble, () => d.member.role === 'follower', 'd has a seat')
+    await advanceUntil(ensemble, () => d.member.role === 'follower', 'd has a seat')
     assert.equal(e.member.role, 'observer')
     // A returning founder gets a seat back, because every quorum needs a founder.
     const back = await ensemble.restart(failed)
-    await eventually(
+    await advanceUntil(
       ensemble,
       () => back.member.role === 'follower' && d.member.role === 'observer',
       'the founder votes',
@@ -105,10 +97,10 @@ describe('reconfigure()', () => {
     await ensemble.until(a.reconfigure({ voters: 3 }))
     assert.equal(votersOf(a).length, 3)
     await ensemble.until(b.reconfigure({ voters: 1 }))
-    await eventually(ensemble, () => votersOf(a).length === 1, 'one votes')
+    await advanceUntil(ensemble, () => votersOf(a).length === 1, 'one votes')
     await ensemble.until(b.create('/x'))
     await ensemble.until(b.reconfigure({ voters: 5 }))
-    await eventually(ensemble, () => votersOf(a).length === 5, 'five vote')
+    await advanceUntil(ensemble, () => votersOf(a).length === 5, 'five vote')
   })
 
   it('removes a member permanently, and the removed member closes with a warning', async () => {
@@ -116,7 +108,7 @@ describe('reconfigure()', () => {
     const [leader, gone] = leaderFirst(ensemble.coords)
     const warnings = warningsOf(gone)
     await ensemble.until(leader.reconfigure({ remove: [gone.member.name] }))
-    await eventually(ensemble, () => gone.state === 'closed', 'it closes')
+    await advanceUntil(ensemble, () => gone.state === 'closed', 'it closes')
     assert.match(warnings.join(), /removed/)
     assert.equal(votersOf(leader).length, 1, 'an odd number')
     await ensemble.advance(5_000)
@@ -163,7 +155,7 @@ describe('transferLeadership()', () => {
     assert.equal(next.member.role, 'leader')
     assert.ok(ensemble.now - before < 500, `took ${ensemble.now - before} ms`)
     await ensemble.until(leader.transferLeadership())
-    await eventually(ensemble, () => next.member.role === 'follower', 'another one leads')
+    await advanceUntil(ensemble, () => next.member.role === 'follower', 'another one leads')
     await rejectsWith('COORD_BAD_ARGUMENTS', ensemble.until(leader.transferLeadership('nobody')), /nobody/)
   })
 })
@@ -207,7 +199,7 @@ describe('graceful shutdown', () => {
     await ensemble.until(leader.create('/y'))
     // After the members return, they have all writes and all three vote.
     for (const other of others) assert.ok((await (await ensemble.restart(other)).exists('/y')) !== undefined)
-    await eventually(ensemble, () => votersOf(leader).length === 3, 'three vote')
+    await advanceUntil(ensemble, () => votersOf(leader).length === 3, 'three vote')
   })
 
   it('keeps a durable voter in the voter set after close()', async () => {
@@ -226,7 +218,7 @@ describe('graceful shutdown', () => {
     const [leader, ...others] = leaderFirst(ensemble.coords)
     const before = ensemble.now
     await ensemble.until(leader.close())
-    await eventually(ensemble, () => others.some(({ member }) => member.role === 'leader'), 'another one leads')
+    await advanceUntil(ensemble, () => others.some(({ member }) => member.role === 'leader'), 'another one leads')
     assert.ok(ensemble.now - before < 100, `took ${ensemble.now - before} ms`)
   })
 
@@ -351,7 +343,7 @@ describe('an in-memory ensemble', () => {
     const coords = await Promise.all(ensemble.coords.map((coord) => ensemble.restart(coord)))
     const [first] = coords as [Coord]
     assert.notEqual(first.member.clusterId, clusterId)
-    await eventually(ensemble, () => d.state === 'connected' && d.member.clusterId !== clusterId, 'it joins')
+    await advanceUntil(ensemble, () => d.state === 'connected' && d.member.clusterId !== clusterId, 'it joins')
     assert.match(warnings.join(), /without their data/)
     assert.equal(d.member.clusterId, first.member.clusterId)
     assert.notEqual(d.member.id, id)
@@ -362,7 +354,7 @@ describe('an in-memory ensemble', () => {
     assert.deepEqual(gone, ['deleted'])
     assert.ok(d.member.lastZxid > lastZxid, 'its tokens are larger')
     await ensemble.until(d.create('/y'))
-    await eventually(ensemble, () => streamed.includes('created /y'), 'the stream goes on')
+    await advanceUntil(ensemble, () => streamed.includes('created /y'), 'the stream goes on')
     const gap = streamed.indexOf('gap')
     assert.ok(gap > 0, streamed.join())
     assert.equal(streamed.slice(gap).includes('created /x'), false)
@@ -379,7 +371,7 @@ describe('an in-memory ensemble', () => {
     for (const coord of ensemble.coords) ensemble.crash(coord)
     await ensemble.advance(100)
     await Promise.all(ensemble.coords.map((coord) => ensemble.restart(coord)))
-    await eventually(ensemble, () => d.state === 'closed', 'the survivor ends')
+    await advanceUntil(ensemble, () => d.state === 'closed', 'the survivor ends')
     assert.match(warnings.join(), /without their data/)
     assert.match(d.explain().failure ?? '', /without their data/)
   })

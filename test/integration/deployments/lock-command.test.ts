@@ -8,7 +8,8 @@ import { joinEnsemble } from '../../../lib/index.ts'
 import { Children } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
-import { has, LockTests, ownSleep, pidOf, processesWith, until } from '../adapters/cli/locked.ts'
+import { until } from '../../support/until.ts'
+import { has, LockTests, ownSleep, pidOf, processesWith } from '../adapters/cli/locked.ts'
 
 describe('embedded-coord lock', function () {
   this.timeout(300_000)
@@ -90,7 +91,7 @@ describe('embedded-coord lock', function () {
       terminal.type(`$lock ${path} -- sh -c 'echo be""gun; exec sleep 60'\n`)
       await terminal.prints('begun')
       terminal.signal('SIGKILL')
-      await until(isFree)
+      await until('the lock is free', isFree)
     })
   })
 
@@ -127,7 +128,7 @@ describe('embedded-coord lock', function () {
     await using coord = await joinEnsemble({ name: 'a', peers, listen: { port: ports[0] as number } })
     await coord.lock(path)
     const waiting = tests.shell(`$lock ${path} --peers ${peers[0]} --wait 12 -- true`)
-    await until(async () => (await coord.lockStatus(path)).waiting.length > 0)
+    await until('the command waits', async () => (await coord.lockStatus(path)).waiting.length > 0)
     other.kill('SIGKILL')
     const { code, output } = await waiting.ends()
     assert.equal(code, 72, output)
@@ -138,7 +139,7 @@ describe('embedded-coord lock', function () {
     const freed = tests.shell(`$lock ${path} -- sh -c '${command}'`)
     await freed.prints('begun')
     const next = tests.coord.lock(path).then((lock) => ({ lock, output: tests.read('trapped') }))
-    await until(async () => (await tests.contenders(path)) === 2)
+    await until('the command waits', async () => (await tests.contenders(path)) === 2)
     const freeing = tests.shell(`$cli free ${path}`)
     const { lock, output } = await next
     assert.match(output, /finished/)
@@ -182,11 +183,11 @@ describe('embedded-coord lock', function () {
       const cli = Number(await shell.prints(' begun'))
       const countSent = (kind: string): number => tests.read(sent).split(`${kind} `).length - 1
       // The keeper sends its second heartbeat a second after the first, and only once the CLI has acknowledged that.
-      await until(() => countSent('certain') >= 2)
+      await until('heartbeats are sent', () => countSent('certain') >= 2)
       const finish = async (): Promise<string> => {
         // Signals are forwarded in order, so any duplicate precedes this one.
         process.kill(cli, 'SIGUSR2')
-        await until(() => tests.read(got).includes('SIGUSR2'))
+        await until('a signal arrives', () => tests.read(got).includes('SIGUSR2'))
         process.kill(cli, 'SIGQUIT')
         await shell.ended
         return tests.read(got)
@@ -200,7 +201,7 @@ describe('embedded-coord lock', function () {
         const pid = stalled === 'neither process' ? undefined : run[stalled]
         if (pid !== undefined) process.kill(pid, 'SIGSTOP')
         process.kill(run.group, 'SIGHUP')
-        await until(() => tests.read(run.got) !== '')
+        await until('a signal arrives', () => tests.read(run.got) !== '')
         await sleep(700)
         if (pid !== undefined) process.kill(pid, 'SIGCONT')
         await sleep(100)
@@ -211,9 +212,9 @@ describe('embedded-coord lock', function () {
       const run = await startRecorder('npm_lifecycle_script=embedded-coord', '; true')
       // A stopped process would get SIGHUP and SIGCONT from the kernel once the shell has exited.
       writeFileSync(join(tests.folder, `block-${run.cli}`), '')
-      await until(() => tests.read(`block-${run.cli}`) !== '')
+      await until('the command blocks', () => tests.read(`block-${run.cli}`) !== '')
       process.kill(run.group, 'SIGHUP')
-      await until(() => tests.read(run.got) !== '')
+      await until('a signal arrives', () => tests.read(run.got) !== '')
       await sleep(300)
       rmSync(join(tests.folder, `block-${run.cli}`))
       await sleep(300)
@@ -224,9 +225,9 @@ describe('embedded-coord lock', function () {
       const run = await startRecorder()
       const heartbeats = run.countSent('certain')
       process.kill(run.keeper, 'SIGTERM')
-      await until(() => run.countSent('certain') >= heartbeats + 3)
+      await until('heartbeats are sent', () => run.countSent('certain') >= heartbeats + 3)
       process.kill(run.cli, 'SIGTERM')
-      await until(() => tests.read(run.got) !== '')
+      await until('a signal arrives', () => tests.read(run.got) !== '')
       assert.equal(await run.finish(), 'SIGTERM SIGUSR2 ')
     })
   })
@@ -235,7 +236,7 @@ describe('embedded-coord lock', function () {
     const lock = await tests.coord.lock(path)
     for (const isGroup of [false, true]) {
       const waiting = tests.shell(`exec $lock ${path} -- touch started`)
-      await until(async () => (await tests.contenders(path)) === 2)
+      await until('the command waits', async () => (await tests.contenders(path)) === 2)
       process.kill((isGroup ? -1 : 1) * (waiting.child.pid as number), 'SIGINT')
       assert.equal(await waiting.ended, 'SIGINT')
       assert.equal(await tests.contenders(path), 1)
@@ -247,13 +248,13 @@ describe('embedded-coord lock', function () {
   it('does not start the command if the lock was granted and lost while the CLI process was suspended', async () => {
     const lock = await tests.coord.lock(path)
     const waiting = tests.shell(`exec ${cliThatLogsTo('sent')} lock --session-timeout 60 ${path} -- touch too-late`)
-    await until(async () => (await tests.contenders(path)) === 2)
+    await until('the command waits', async () => (await tests.contenders(path)) === 2)
     waiting.signal('SIGSTOP')
     await lock.release()
-    await until(() => tests.read('sent').includes('held'))
+    await until('the lock is reported as held', () => tests.read('sent').includes('held'))
     const [next] = (await tests.coord.lockStatus(path)).holders
     await tests.coord.delete(next?.path as string)
-    await until(() => tests.read('sent').includes('lost'))
+    await until('the lock is reported as lost', () => tests.read('sent').includes('lost'))
     waiting.signal('SIGCONT')
     assert.equal(await waiting.ended, 75)
     assert.equal(existsSync(join(tests.folder, 'too-late')), false)
@@ -296,8 +297,8 @@ describe('embedded-coord lock', function () {
     const shell = tests.shell(`npm_lifecycle_script=embedded-coord $lock ${path} -- sh -c "${script}"; true`)
     await shell.prints('begun')
     shell.signal('SIGTERM')
-    await until(() => tests.read('got') !== '')
-    await until(isFree)
+    await until('a signal arrives', () => tests.read('got') !== '')
+    await until('the lock is free', isFree)
     assert.equal(tests.read('got'), 'TERM\n')
   })
 
@@ -325,7 +326,10 @@ describe('embedded-coord lock', function () {
         await sleep(4000 * scale)
         const whileSuspended = [tests.read(ticksFile), second.output]
         terminal.type('fg; echo "code $? ov""er"\n')
-        await until(() => tests.read(ticksFile) !== ticks || terminal.output.includes(' over'))
+        await until(
+          'the command ticks or ends',
+          () => tests.read(ticksFile) !== ticks || terminal.output.includes(' over'),
+        )
         writeFileSync(join(tests.folder, endFile), '')
         const output = await terminal.prints(' over')
         assert.equal(await second.ended, 0)
@@ -409,7 +413,7 @@ describe('embedded-coord lock', function () {
         if (run < 2) {
           // Measure how long startup takes on this machine.
           const began = performance.now()
-          await until(() => tests.read(`started-${run}`) !== '')
+          await until('the command starts', () => tests.read(`started-${run}`) !== '')
           delayMs = performance.now() - began
         } else await sleep(delayMs * (0.8 + (0.4 * run) / runs.length))
         process.kill((isGroup ? -1 : 1) * (shell.child.pid as number), 'SIGTERM')

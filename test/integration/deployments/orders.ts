@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Children } from '../../support/children.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
 import { runCli, type Said } from '../adapters/run-cli.ts'
 import { addressAt } from '../sockets/fixture.ts'
 
@@ -69,9 +69,12 @@ export class Orders extends Children {
 
 /** Polls `look` until its result matches `expected`. On timeout, fails with the last result. */
 export async function untilMatches(expected: RegExp, look: () => Promise<string>): Promise<void> {
-  const end = performance.now() + 90_000
-  for (let text = await look(); !expected.test(text); text = await look()) {
-    assert.ok(performance.now() < end, `${expected} never matched: ${text}`)
-    await sleep(200)
+  let text = ''
+  const isMatch = async (): Promise<boolean> => {
+    text = await look()
+    return expected.test(text)
   }
+  await until(`${expected} matches`, isMatch, 90_000, 200).catch((cause: Error) => {
+    throw new Error(`${cause.message}; the last result was: ${text}`, { cause })
+  })
 }

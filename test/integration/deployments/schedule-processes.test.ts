@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../../support/bundle.ts'
 import { Children, kill } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { until } from '../../support/until.ts'
 import type { Began, Scheduling } from '../processes/scheduling.ts'
 
 const script = await built('test/integration/processes/scheduling.ts')
@@ -33,27 +34,28 @@ describe('a schedule shared by three processes', () => {
       return child
     }
     const children = names.map((_, index) => start(index))
-    const until = async (isTrue: () => boolean): Promise<void> => {
-      while (!isTrue()) {
+    const waitFor = (isTrue: () => boolean): Promise<boolean> => {
+      const check = (): boolean => {
         assert.deepEqual(failures, [])
-        await sleep(5)
+        return isTrue()
       }
+      return until(String(isTrue), check, 240_000, 5)
     }
     let kills = 0
-    await until(() => joined.size === names.length)
+    await waitFor(() => joined.size === names.length)
     while (began.length < firings) {
       const enough = began.length + 100
-      await until(() => began.length >= Math.min(enough, firings))
+      await waitFor(() => began.length >= Math.min(enough, firings))
       const leader = names.indexOf((began.at(-1) as Began).name)
       // Vary the kill time across the interval between two firings.
       await sleep((kills * 7) % everyMs)
       await kill(children[leader] as ChildProcess)
       kills += 1
       const after = began.length
-      await until(() => began.length > after)
+      await waitFor(() => began.length > after)
       joined.delete(names[leader] as string)
       children[leader] = start(leader)
-      await until(() => joined.size === names.length)
+      await waitFor(() => joined.size === names.length)
     }
     const times = began.map(({ scheduledAt }) => scheduledAt).sort((one, other) => one - other)
     assert.equal(new Set(times).size, times.length, 'a firing began twice')

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
 
 const limitMs = 240_000
 
@@ -24,17 +24,11 @@ describe('examples/shop', function () {
 
     const began = Date.now()
     /** Polls `look` and times out before Mocha does, so that the failure names the unmet condition. */
-    const until = async <T>(what: string, look: () => Promise<T | undefined> | T | undefined): Promise<T> => {
-      for (;;) {
-        const found = await look()
-        if (found) return found
-        if (Date.now() - began > limitMs) throw new Error(`the test waits for ${what}`)
-        await sleep(100)
-      }
-    }
+    const waitFor = <T>(what: string, look: () => Promise<T | undefined> | T | undefined): Promise<T> =>
+      until(what, look, began + limitMs - Date.now(), 100)
     /** Retries a request until the shop responds. */
     const ask = (path: string, method = 'GET'): Promise<unknown> =>
-      until(`an answer to ${method} ${path}`, async () => {
+      waitFor(`an answer to ${method} ${path}`, async () => {
         try {
           const signal = AbortSignal.timeout(20_000)
           const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, signal })
@@ -48,7 +42,7 @@ describe('examples/shop', function () {
      * Waits for three processes and returns their pids. A process that briefly lost its session has also been replaced.
      */
     const processes = (): Promise<number[]> =>
-      until('three processes', async () => {
+      waitFor('three processes', async () => {
         const pids = (await ask('/processes')) as number[]
         return pids.length >= 3 && pids.every(isAlive) ? pids : undefined
       })
@@ -71,17 +65,17 @@ describe('examples/shop', function () {
         await Promise.all(orders)
       }
       for (const pid of await processes()) started.add(pid)
-      await until('the mails of all orders', () => ordered.every(isSent))
+      await waitFor('the mails of all orders', () => ordered.every(isSent))
       assert.equal(new Set(ordered).size, 60)
       assert.equal(linesOf('mails.txt').filter((line) => line === 'mails:').length, 1)
       const reports = linesOf('reports.txt').length
-      await until('another report', () => linesOf('reports.txt').length > reports)
+      await waitFor('another report', () => linesOf('reports.txt').length > reports)
       const logins = []
       for (let attempt = 0; attempt < 6; attempt += 1) logins.push(await ask('/login?customer=ann', 'POST'))
       assert.deepEqual(logins.slice(0, 5), Array(5).fill('welcome'))
       assert.notEqual(logins[5], 'welcome')
       await ask('/stop', 'POST')
-      await until('the end of all processes', () => ![...started].some(isAlive))
+      await waitFor('the end of all processes', () => ![...started].some(isAlive))
     } catch (error) {
       const state = ['status', 'processes', 'jobs'].map((command) => operate(folder.at('coord'), command))
       throw new Error([String(error), ...state, output()].join('\n'), { cause: error })

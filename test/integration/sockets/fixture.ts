@@ -3,30 +3,17 @@
  * condition instead of a fixed time.
  */
 import assert from 'node:assert/strict'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, CoordError, type ErrorCode, type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { reasonOf } from '../../support/outcomes.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
 import type { TestWith } from '../../support/with-fixture.ts'
 import { testWith } from '../../support/with-fixture.ts'
 
-export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
+export { until }
 
-/** Polls until the condition holds and returns its value. On timeout, fails with `what` as the message. */
-export async function until<T>(
-  what: string,
-  condition: () => T | undefined | false | Promise<T | undefined | false>,
-  timeoutMs = 50_000,
-): Promise<T> {
-  const deadline = performance.now() + timeoutMs
-  for (;;) {
-    const value = await condition()
-    if (value !== undefined && value !== false) return value
-    assert.ok(performance.now() < deadline, `within ${timeoutMs} ms: ${what}`)
-    await sleep(10)
-  }
-}
+export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
 
 /** Short timeouts, so that tests detect failures quickly. */
 export const quick = { pingIntervalMs: 100, syncLimitMs: 600 } as const

@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, joinEnsemble } from '../../../../lib/index.ts'
 import { Bundle } from '../../../support/bundle.ts'
+import { until } from '../../../support/until.ts'
 
 export const program = 'adapters/cli/main.ts'
 
@@ -109,7 +109,7 @@ export class Shell {
 
   /** Waits until the shell prints `text`, then consumes and returns the output so far. */
   async prints(text: string): Promise<string> {
-    await until(() => this.output.includes(text)).catch((cause: unknown) => {
+    await until(`the output includes ${text}`, () => this.output.includes(text)).catch((cause: unknown) => {
       throw new Error(`no ${JSON.stringify(text)} in ${JSON.stringify(this.output)}`, { cause })
     })
     const at = this.output.indexOf(text)
@@ -121,12 +121,6 @@ export class Shell {
   signal(signal: NodeJS.Signals): void {
     this.child.kill(signal)
   }
-}
-
-/** Polls until `condition` holds. Rejects after 50 s, because an endless loop would keep the test process alive. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const signal = AbortSignal.timeout(50_000)
-  while (!(await condition())) await sleep(20, undefined, { signal })
 }
 
 /** Whether a command is installed. */
@@ -148,7 +142,7 @@ export const processesWith = (text: string): readonly number[] => processesWhere
 /** Waits until a process has exactly this command line, and returns its id. */
 export async function pidOf(commandLine: string): Promise<number> {
   const find = (): readonly number[] => processesWhere((line) => line.replace(/^ *\d+ +/, '') === commandLine)
-  await until(() => find().length > 0)
+  await until('the process starts', () => find().length > 0)
   return find()[0] as number
 }
 
