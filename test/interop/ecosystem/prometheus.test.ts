@@ -13,6 +13,7 @@ import { Collector } from '../../integration/adapters/metrics/otlp.ts'
 import { founders, until, World } from '../../integration/sockets/fixture.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn, portOf } from '../../support/loopback.ts'
+import { retryAfterStall } from '../../support/stalls.ts'
 import { Neighbour, requireProgram } from './program.ts'
 
 /** The alert rules, with their `for` durations shortened from minutes to seconds. */
@@ -44,7 +45,12 @@ describe('Prometheus', function () {
     const collector = new Collector()
     const provider = new MeterProvider({ readers: [collector] })
     for (const coord of coords.slice(1)) observe(coord, provider.getMeter('orders'))
-    const exporters = [await exporting(() => registry.metrics()), await exporting(() => collector.textForPrometheus())]
+    let scrapes = 0
+    const scrape = (): Promise<string> => {
+      scrapes += 1
+      return registry.metrics()
+    }
+    const exporters = [await exporting(scrape), await exporting(() => collector.textForPrometheus())]
     try {
       const targets = exporters.map((server) => `127.0.0.1:${portOf(server)}`)
       const config = {
@@ -75,18 +81,26 @@ describe('Prometheus', function () {
 
       await until('all members are known', async () => (await ask('embedded_coord_has_leader == 1')).length === 3)
       const names = coords.map(({ member }) => member.name)
-      await new Promise((resolve) => setTimeout(resolve, 4000))
+      // The shortened rule for missing members can fire before the first scrape.
+      await until('the members are found', async () => !(await firing()).includes('CoordMembersGone'))
       // A stall of the machine can delay scrapes or commits. The shortened rules then fire correctly, and the alert
       // for slow commits lasts for five minutes.
-      let alerts: string[] = []
-      const areResolved = async (): Promise<boolean> => {
-        const hasStalled = loopDelay.max > 250e6
-        alerts = (await firing()).filter((alert) => !(hasStalled && alert.startsWith('CoordCommitsSlow')))
-        return alerts.length === 0
-      }
-      await until('no alert fires', areResolved).catch((error: Error) =>
-        assert.fail(`${error.message}: ${alerts.join()}`),
-      )
+      await retryAfterStall(250, async (scale) => {
+        const findAlerts = async (): Promise<string[]> =>
+          (await firing()).filter((alert) => !(loopDelay.max > 250e6 && alert.startsWith('CoordCommitsSlow')))
+        if (scale > 1) await until('the alerts of the stall end', async () => (await findAlerts()).length === 0)
+        // Ten scrapes outlast the rules' `for` duration.
+        const end = scrapes + 10
+        await until(
+          'ten more scrapes',
+          async () => {
+            assert.deepEqual(await findAlerts(), [])
+            return scrapes >= end
+          },
+          50_000,
+          100,
+        )
+      })
 
       await (coords[2] as (typeof coords)[0]).close()
       const fires = (alert: string) => async (): Promise<boolean> => (await firing()).includes(alert)

@@ -7,7 +7,6 @@ import { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { type SessionStore, sessionStore } from '../../../adapters/session-store/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { until } from '../../integration/sockets/fixture.ts'
 import { listenOn } from '../../support/loopback.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
 import { type CreateClient, lostClient, usePackages, useRedisClient } from './libraries.ts'
@@ -133,11 +132,16 @@ const keepAlive = ({ visit }: Site): Promise<string[]> =>
     return found
   })
 
-/** Waits until the session has expired, and then requests a page. It polls the store, because a request renews the session. */
-async function visitAfterExpiry({ store, visit }: Site): Promise<string> {
-  await until('the session expires', async () => (await ask((tell) => store.length(tell))) === 0, 30_000)
-  return visit('/')
-}
+/** Logs in, requests `page`, and asserts that the session is gone soon after `lifeMs`. A longer pause cannot fail. */
+const visitAfterExpiry = ({ visit }: Site, lifeMs: number, page = '/'): Promise<string> =>
+  retryAfterStall(300, async () => {
+    await visit('/login')
+    await visit(page)
+    await pause(lifeMs + 1500)
+    const user = await visit('/')
+    assert.equal(user, 'nobody')
+    return user
+  })
 
 type Listen = (packages: Packages, store: SessionStore, options: { readonly cookie?: object }) => Promise<string>
 
@@ -204,7 +208,7 @@ const contract: Rows = {
   ],
   '`reload` gives what is stored': [async ({ visit }) => [await visit('/reload'), await visit('/')], ['done', 'ann']],
   'a session lives on while its visitor comes back, and ends when he does not': [
-    async (site) => [...(await keepAlive(site)), await visitAfterExpiry(site)],
+    async (site) => [...(await keepAlive(site)), await visitAfterExpiry(site, 2000)],
     ['ann', 'ann', 'ann', 'nobody'],
     shortLived,
   ],
@@ -221,13 +225,7 @@ const contract: Rows = {
     'ann',
     shortLived,
   ],
-  '`cookie.maxAge` makes it shorter': [
-    async (site) => {
-      await site.visit('/forget')
-      return visitAfterExpiry(site)
-    },
-    'nobody',
-  ],
+  '`cookie.maxAge` makes it shorter': [(site) => visitAfterExpiry(site, 300, '/forget'), 'nobody'],
   '`cookie.expires` may be any date': [
     ({ visit }) => visit('/'),
     'ann',
@@ -377,7 +375,7 @@ describe('web sessions', function () {
 
     it('`ttl` is the lifetime of sessions whose cookie has no `maxAge`', async () => {
       for (const store of [theirStore({ ttl: 1 }), ourStore({ idleMs: 1000 })]) {
-        assert.equal(await visitAfterExpiry(await openSite(listenWithExpress, store, {})), 'nobody')
+        assert.equal(await visitAfterExpiry(await openSite(listenWithExpress, store, {}), 1000), 'nobody')
       }
     })
 

@@ -51,20 +51,26 @@ async function listenWithFastify(): Promise<string> {
   return app.listen({ port: 0, host: '127.0.0.1' })
 }
 
-for (const listen of [listenWithExpress, listenWithFastify]) {
+for (const [listen, path] of [[listenWithExpress, '/express'], [listenWithFastify, '/fastify']] as const) {
   const [a, b] = [await listen(), await listen()]
-  const startedAt = performance.now()
+  let writtenAfter = performance.now()
   const login = await fetch(a + '/login')
   assert.equal(await login.text(), 'welcome')
   const [sent = ''] = (login.headers.get('set-cookie') ?? '').split(';')
   const ask = async (url: string): Promise<string> => (await fetch(url, { headers: { cookie: sent } })).text()
-  const zxids = new Set([coord.member.lastZxid])
-  for (let index = 0; index < 20; index += 1) {
+  const [node] = (await coord.getChildren(path)).children
+  const readVersion = async (): Promise<bigint | undefined> => (await coord.exists(path + '/' + node))?.mzxid
+  // Count only the requests that end within a second of the last write, so that a slow machine checks as many.
+  for (let checked = 0, index = 0; checked < 20; index += 1) {
+    const [version, sentAt] = [await readVersion(), performance.now()]
+    assert.notEqual(version, undefined)
     assert.equal(await ask(index % 2 === 0 ? a : b), 'ann')
-    zxids.add(coord.member.lastZxid)
+    const hasWritten = (await readVersion()) !== version
+    if (performance.now() - writtenAfter < 1000) {
+      assert.ok(!hasWritten, 'a request that changes nothing does not renew a session that was just written')
+      checked += 1
+    } else if (hasWritten) writtenAfter = sentAt
   }
-  const seconds = Math.floor((performance.now() - startedAt) / 1000)
-  assert.ok(zxids.size - 1 <= seconds, 'requests that change nothing renew the session at most once per second')
   assert.equal(await ask(b + '/logout'), 'bye')
   assert.equal(await ask(a), 'nobody')
   console.log(listen.name, 'is done')

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../../lib/coord/client.ts'
 import type { Lock } from '../../../../lib/recipes/index.ts'
 import { rejectsWith } from '../../../integration/sockets/fixture.ts'
+import { retryAfterStall, StallError } from '../../../support/stalls.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { observed, onCall } from '../fixture.ts'
 import type { OpenStage } from '../stage.ts'
@@ -69,8 +70,6 @@ export function lockCases(open: OpenStage): void {
     })
 
     test('wakes only one of many waiters when it is released', async (stage, [a, b]) => {
-      const held = await stage.until(a.lock('/l'))
-      const acquired: Lock[] = []
       // A woken waiter checks its own node and its predecessor.
       const reads = { getChildren: 0, exists: 0 }
       onCall(b.session, 'getChildren', () => (reads.getChildren += 1))
@@ -79,36 +78,47 @@ export function lockCases(open: OpenStage): void {
         reads.exists += 1
         if (options?.watch !== undefined) watched.add(path)
       })
-      // After 10 s, waiters also read the wait queue to detect a self-deadlock. A stalled machine can take that long.
-      const deadlockCheckAt = stage.now + 10_000
-      const assertReads = (isExpected: boolean, rule: string): void =>
-        assert.ok(isExpected || (!stage.isVirtual && stage.now >= deadlockCheckAt), `${rule}: ${JSON.stringify(reads)}`)
-      const count = stage.isVirtual ? 200 : 40
-      const waiting = Array.from({ length: count }, async () => {
-        const lock = await b.lock('/l')
-        acquired.push(lock)
+      await retryAfterStall(Number.POSITIVE_INFINITY, async () => {
+        const held = await stage.until(a.lock('/l'))
+        const acquired: Lock[] = []
+        Object.assign(reads, { getChildren: 0, exists: 0 })
+        watched.clear()
+        // After 10 s, waiters also read the wait queue to detect a self-deadlock. A stalled machine can take that long.
+        const deadlockCheckAt = stage.now + 10_000
+        let stall: StallError | undefined
+        const assertReads = (isExpected: boolean, rule: string): void => {
+          if (!isExpected && !stage.isVirtual && stage.now >= deadlockCheckAt)
+            stall ??= new StallError(`the deadlock check may have read too: ${rule}: ${JSON.stringify(reads)}`)
+          else assert.ok(isExpected, `${rule}: ${JSON.stringify(reads)}`)
+        }
+        const count = stage.isVirtual ? 200 : 40
+        const waiting = Array.from({ length: count }, async () => {
+          const lock = await b.lock('/l')
+          acquired.push(lock)
+        })
+        await stage.within(100, async () => {
+          assert.equal((await contenders(a, '/l')).length, count + 1)
+          assert.equal(watched.size, count, 'every waiter watches a different predecessor')
+        })
+        // A waiter whose create reply arrived after the listing also checks its own node.
+        assertReads(reads.exists <= 2 * count, 'a waiter reads at most two nodes')
+        if (stage.isVirtual) assert.equal(reads.getChildren, 1, 'concurrent waiters share one listing')
+        Object.assign(reads, { getChildren: 0, exists: 0 })
+        await stage.until(held.release())
+        await stage.within(100, () => assert.equal(acquired.length, 1))
+        await stage.quiet(100)
+        assert.equal(acquired.length, 1)
+        // In real time, the waiter may have been in the middle of its check when the lock was released.
+        assertReads(reads.exists === 2 || (!stage.isVirtual && reads.exists < 2), 'a release wakes one waiter')
+        for (let next = 0; next < count; next += 1) {
+          await stage.within(1, () => assert.ok(acquired[next] !== undefined, `waiter ${next} sleeps`))
+          await stage.until((acquired[next] as Lock).release())
+        }
+        await stage.until(Promise.all(waiting))
+        assertReads(reads.getChildren === 0, 'a release does not list the wait queue')
+        await stage.within(0, async () => assert.deepEqual(await contenders(a, '/l'), []))
+        if (stall !== undefined) throw stall
       })
-      await stage.within(100, async () => {
-        assert.equal((await contenders(a, '/l')).length, count + 1)
-        assert.equal(watched.size, count, 'every waiter watches a different predecessor')
-      })
-      // A waiter whose create reply arrived after the listing also checks its own node.
-      assertReads(reads.exists <= 2 * count, 'a waiter reads at most two nodes')
-      if (stage.isVirtual) assert.equal(reads.getChildren, 1, 'concurrent waiters share one listing')
-      Object.assign(reads, { getChildren: 0, exists: 0 })
-      await stage.until(held.release())
-      await stage.within(100, () => assert.equal(acquired.length, 1))
-      await stage.quiet(100)
-      assert.equal(acquired.length, 1)
-      // In real time, the waiter may have been in the middle of its check when the lock was released.
-      assertReads(reads.exists === 2 || (!stage.isVirtual && reads.exists < 2), 'a release wakes one waiter')
-      for (let next = 0; next < count; next += 1) {
-        await stage.within(1, () => assert.ok(acquired[next] !== undefined, `waiter ${next} sleeps`))
-        await stage.until((acquired[next] as Lock).release())
-      }
-      await stage.until(Promise.all(waiting))
-      assertReads(reads.getChildren === 0, 'a release does not list the wait queue')
-      await stage.within(0, async () => assert.deepEqual(await contenders(a, '/l'), []))
     })
 
     test('keeps a waiter blocked until the holder releases it, even if all earlier waiters abort', async (stage, [
