@@ -1,4 +1,4 @@
-/** Not run in CI, because both frameworks have hundreds of dependencies that take minutes to install. */
+/** CI runs this only with `CI_FULL=1`, because both frameworks take minutes to install. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { installExample } from '../../support/install.ts'

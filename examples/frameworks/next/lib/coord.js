@@ -3,11 +3,16 @@ import { joinEnsemble } from 'embedded-coord'
 
 const key = Symbol.for('app.coord')
 
-export const getCoord = () =>
-  (globalThis[key] ??= joinEnsemble({
+function join() {
+  // `next dev` runs a single member in memory.
+  if (process.env.NODE_ENV === 'development') return joinEnsemble({ valueEncoding: 'json' })
+  return joinEnsemble({
     listen: { port: Number(process.env.COORD_PORT) },
     peers: process.env.COORD_PEERS?.split(','), // the founders: the same list in all processes
     secret: process.env.COORD_SECRET,
     valueEncoding: 'json',
     waitFor: 'start', // the other processes may start later
-  }))
+  })
+}
+
+export const getCoord = () => (globalThis[key] ??= join())
