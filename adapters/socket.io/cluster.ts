@@ -10,7 +10,7 @@ import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { emitWarning } from '../../lib/base/warnings.ts'
-import { hasEnded, isTransient, type RecipeContext } from '../../lib/recipes/common/context.ts'
+import { hasEnded, isServedBy, isTransient, type RecipeContext } from '../../lib/recipes/common/context.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
 import type { Group } from '../../lib/recipes/groups/group.ts'
 import type { Subscription, Topic } from '../../lib/recipes/topics/topic.ts'
@@ -36,6 +36,8 @@ import { type RequestOptions, Requests } from './requests.ts'
  * that server may have crashed.
  */
 const sessionWaitMs = 1000
+/** How long a reconnecting client waits for a quorum. A deploy moves clients just when the ensemble fails over. */
+const failoverWaitMs = 3000
 
 const unpublishedText = 'The Socket.IO adapter closed before it could publish all of its messages to the other servers.'
 const localOnlyText =
@@ -189,10 +191,11 @@ export class Cluster {
 
   /**
    * Claims a disconnected client's saved session and removes it from all servers, so that only one connection can
-   * restore it. Resolves with undefined if the session is unknown or the ensemble is unavailable.
+   * restore it. Resolves with undefined if the session is unknown or the ensemble stays unavailable.
    */
   async claimSession(nsp: string, pid: string): Promise<SavedSession | undefined> {
-    const { history } = this
+    const { history, settings } = this
+    if (!this.isConnected) await isServedBy(settings.context, settings.context.clock.now() + failoverWaitMs)
     if (history === undefined || !this.isConnected) return undefined
     const name = 'restoreSession'
     if (!history.hasSession(nsp, pid)) {

@@ -33,12 +33,9 @@ export class Inbox {
 
     const messages: (Buffer | undefined)[] = []
     for (const [index, { messageLength, bytes }] of fragments.entries()) {
-      if (bytes.length === messageLength) {
-        messages.push(bytes)
-        continue
-      }
       sender.parts.push(bytes)
       if ((index === 0 ? continuesAt : 0) + bytes.length < messageLength) break
+      // This is a copy, so a message in the history does not keep its whole batch in memory.
       const message = Buffer.concat(sender.parts)
       sender.parts = []
       messages.push(message.length === messageLength ? message : undefined)

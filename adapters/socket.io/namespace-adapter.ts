@@ -182,15 +182,18 @@ export class NamespaceAdapter extends Adapter {
     if (history === undefined) return
     const offsets = this.#joinOffsets.get(session.sid)
     const joinOffsets = session.rooms.map((room) => formatOffset(offsets?.get(room) ?? history.offset))
-    try {
-      this.#cluster.send({ type: 'session', nsp: this.#namespace.name, session: { ...session, joinOffsets } })
-    } catch (error) {
-      warnOf(
-        'COORD_WARN_SOCKET_IO',
-        'A Socket.IO session cannot be recovered, because its socket.data cannot be encoded',
-        error,
-      )
-    }
+    // Socket.IO calls the `disconnect` listeners next, and they may still change `socket.data`.
+    queueMicrotask(() => {
+      try {
+        this.#cluster.send({ type: 'session', nsp: this.#namespace.name, session: { ...session, joinOffsets } })
+      } catch (error) {
+        warnOf(
+          'COORD_WARN_SOCKET_IO',
+          'A Socket.IO session cannot be recovered, because its socket.data cannot be encoded',
+          error,
+        )
+      }
+    })
   }
 
   override restoreSession(pid: string, offset: string): Promise<Session> {

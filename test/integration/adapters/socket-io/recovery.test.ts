@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { leaderOf } from '../../../support/coords.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet, type FleetOptions, longMs, type TestClient } from './fixture.ts'
+import { Fleet, type FleetOptions, longMs, type TestClient, type TestServer } from './fixture.ts'
 
 /** Starts a fleet with connection state recovery, in which every client has received an offset. */
 async function start({ adapter = {}, server }: FleetOptions = {}): Promise<Fleet> {
@@ -254,6 +256,29 @@ describe('connection state recovery with the Socket.IO adapter', () => {
     await fleet.flush()
     assert.equal(await fleet.reconnect(client, fleet.servers[2]), false)
     assert.deepEqual(client.received, [])
+  })
+
+  test('waits for a failover', async (fleet) => {
+    const [client] = fleet.clients
+    await fleet.interrupt(client)
+    await fleet.flush()
+    const leader = leaderOf(fleet.ensemble.coords)
+    const { coord, io } = fleet.servers.find((server) => server.coord !== leader) as TestServer
+    fleet.crash(fleet.servers.find((server) => server.coord === leader) as TestServer)
+    const { pid, offset } = ticketOf(client)
+    const restored = once(coord, 'state').then(() => {
+      assert.notEqual(coord.state, 'connected')
+      return io.sockets.adapter.restoreSession(pid, offset)
+    })
+    assert.equal((await fleet.ensemble.until(restored))?.pid, pid)
+  })
+
+  test('keeps what a disconnect listener adds to socket.data', async (fleet) => {
+    const [client] = fleet.clients
+    client.remote.on('disconnect', (reason) => Object.assign(client.remote.data, { reason }))
+    await fleet.interrupt(client)
+    assert.equal(await fleet.reconnect(client, fleet.servers[1]), true)
+    assert.deepEqual(client.remote.data, { reason: 'transport close' })
   })
 
   test('falls back to a new session if the server has no quorum', async (fleet) => {
