@@ -17,6 +17,15 @@ export function splitHandover(data: Uint8Array): { readonly job: Uint8Array; rea
   return handover === undefined || job.length > dataBytesMax ? { job: data } : { job, handover }
 }
 
+/**
+ * Whether a job's own replacement comes too late, because the job has been cancelled or replaced by another submission.
+ * A repeated submission finds its own key, and is not late.
+ */
+export function isLateHandover(handover: unknown, job: Znode | undefined, replacement: Uint8Array): boolean {
+  const { key, isOwn } = Object(handover) as Partial<Record<keyof Handover, unknown>>
+  return isOwn === true && (job === undefined || ![key, keyIn(replacement)].includes(keyIn(job.data)))
+}
+
 /** Returns the entries of the events that the job has not read. Call this before the job's value is replaced. */
 export function findUnreadEvents(queue: QueueNodes, name: string, job: Znode, handover: unknown): Uint8Array[] {
   const { key, read } = Object(handover) as Partial<Record<keyof Handover, unknown>>

@@ -55,7 +55,7 @@ export class StepCalls {
   readonly #unhandled = new Set<number>()
   #awaitedFailures: number[] = []
   #lastHandled = -1
-  readonly #failurePositions = new WeakMap<object, number>()
+  readonly #failedCalls = new WeakMap<object, Call>()
 
   constructor(journal: StepJournal, onAwaited: () => void, isInsideStep: () => boolean) {
     this.#journal = journal
@@ -81,7 +81,13 @@ export class StepCalls {
 
   /** Returns the position of the failure for which this error was delivered. */
   positionOf(error: unknown): number | undefined {
-    return this.#failurePositions.get(error as object)
+    return this.#failedCalls.get(error as object)?.failedAt
+  }
+
+  /** Returns the name of the call that was rejected with this error, if `retry()` would not run it again. */
+  findHandled(error: unknown): string | undefined {
+    const call = this.#failedCalls.get(error as object)
+    return call === undefined || this.#unhandled.has(call.failedAt as number) ? undefined : call.name
   }
 
   /** Creates a call. It stays pending forever unless it is passed to `add`. */
@@ -150,7 +156,7 @@ export class StepCalls {
       const error = buildStepError(entry)
       call.failedAt = position
       this.#unhandled.add(position)
-      this.#failurePositions.set(error, position)
+      this.#failedCalls.set(error, call)
       if (call.isAwaited) this.#awaitedFailures.push(position)
       call.reject(error)
       return

@@ -18,6 +18,11 @@ export interface Step {
    */
   readonly signal: AbortSignal
   /**
+   * The backoff in milliseconds if this execution fails. Set it before throwing. `Infinity` makes this attempt the
+   * step's last. Unlike `run.retryInMs`, it never affects another step.
+   */
+  retryInMs?: number | undefined
+  /**
    * Adds `multi` operations to the transaction that records the step, so that they are applied exactly once. If an
    * operation is rejected, the step fails. Call this before the step's function returns.
    */
@@ -32,12 +37,18 @@ export type StepOutcome =
 export class StepExecution {
   /** Whether the function may have stopped early, so that its outcome says nothing about the step. */
   isInterrupted = false
+  /** The argument of the step's function. */
+  step: Step | undefined
   #abort: { readonly reason: unknown } | undefined
   /** Created lazily, because most steps never use their signal. */
   #controller: AbortController | undefined
 
   get isAborted(): boolean {
     return this.#abort !== undefined
+  }
+
+  hasSignal(signal: AbortSignal | undefined): boolean {
+    return signal !== undefined && signal === this.#controller?.signal
   }
 
   abort(reason: unknown): void {
@@ -68,15 +79,17 @@ export class StepExecution {
       }
     }
     const getSignal = (): AbortSignal => this.#getSignal()
+    this.step = {
+      key: `${run.key}-${name}`,
+      retryInMs: undefined,
+      write,
+      get signal() {
+        return getSignal()
+      },
+    }
     let result: unknown
     try {
-      result = await fn({
-        key: `${run.key}-${name}`,
-        write,
-        get signal() {
-          return getSignal()
-        },
-      })
+      result = await fn(this.step)
     } catch (error) {
       return { error }
     } finally {

@@ -2,12 +2,14 @@
 import { recordIn, withValueOf } from '../../core/jobs/records.ts'
 import type { Handover } from '../../core/jobs/step-records.ts'
 import type { RecipeContext } from '../common/context.ts'
+import { lostError } from '../locks/held.ts'
 import { isAboveLevel5 } from './step-level-5.ts'
 
 interface Replaceable {
   /** Holds the run still until `endReplacement`, so that the events that it has read cannot change. */
-  beginReplacement(): Handover
-  endReplacement(isReplaced: boolean): void
+  beginReplacement(signal: AbortSignal | undefined): Handover
+  /** `outcome` is undefined if the submission has failed. */
+  endReplacement(outcome: string | undefined): void
 }
 
 /** The runs with steps in each client, by the path of their job. */
@@ -27,16 +29,18 @@ export async function submitReplacement<T extends { readonly outcome: string }>(
   context: RecipeContext,
   job: string,
   data: Uint8Array,
+  signal: AbortSignal | undefined,
   submit: (data: Uint8Array) => Promise<T>,
 ): Promise<T> {
   const run = runsOf.get(context.owner)?.get(job)
   if (run === undefined || !isAboveLevel5(context.session)) return submit(data)
-  const handover = run.beginReplacement()
+  const handover = run.beginReplacement(signal)
   let submitted: T | undefined
   try {
     submitted = await submit(withValueOf(data, { handover, ...recordIn(data) }))
+    if (submitted.outcome === 'lost') throw lostError(job)
     return submitted
   } finally {
-    run.endReplacement(submitted?.outcome === 'replaced')
+    run.endReplacement(submitted?.outcome)
   }
 }

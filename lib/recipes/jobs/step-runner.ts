@@ -179,7 +179,21 @@ export class StepRunner {
   settle(settlement: Settlement): void {
     if (this.#state === 'ended') this.#warnIfSuspended('returned')
     this.#settlement = settlement
+    if ('error' in settlement) this.#examineFailure(settlement.error)
     this.#wake()
+  }
+
+  /** Handles a step's failure that the job function has rethrown, by itself or as the cause of its own error. */
+  #examineFailure(thrown: unknown): void {
+    const error = (
+      this.#calls.positionOf(thrown) === undefined && thrown instanceof Error ? thrown.cause : thrown
+    ) as Error
+    if (this.#calls.positionOf(error) === undefined) return
+    // Another attempt would only replay the recorded failure.
+    this.#host.run.retryInMs ??= Number.POSITIVE_INFINITY
+    const handled = this.#calls.findHandled(error)
+    if (handled !== undefined)
+      error.message += ` (other steps have started since, so only retry({ step: ${labelOf(handled)} }) runs it again)`
   }
 
   /** Records that the run's signal has aborted. */
@@ -193,7 +207,7 @@ export class StepRunner {
     this.#wake()
   }
 
-  beginReplacement(): Handover {
+  beginReplacement(signal: AbortSignal | undefined): Handover {
     const { events, turn } = this.#calls
     if (!this.#isInsideStep) {
       events.noteProgress(turn)
@@ -201,13 +215,21 @@ export class StepRunner {
     }
     this.#holds += 1
     this.#replacements += 1
-    return { key: this.#host.run.key, read: events.read }
+    const isOwn = [...this.#tasks.executing.values()].some(({ own }) => own.hasSignal(signal)) || undefined
+    return { key: this.#host.run.key, read: events.read, isOwn }
   }
 
-  endReplacement(isReplaced: boolean): void {
+  endReplacement(outcome: string | undefined): void {
     this.#holds -= 1
     this.#replacements -= 1
-    if (isReplaced && this.#state !== 'ended') {
+    if (outcome === 'lost') this.#host.stop()
+    if (outcome === 'new' && this.#tasks.executing.size > 0)
+      warnOf(
+        'COORD_WARN_STEP_MISUSE',
+        `${this.#label} was cancelled, but was submitted again while one of its steps was still running`,
+        'If the job replaces itself, pass { signal: step.signal } to submit(), so that cancel() stops it.',
+      )
+    if (outcome === 'replaced' && this.#state !== 'ended') {
       // Executing steps are not aborted, because one of them has usually submitted the replacement.
       this.#state = 'stopping'
       this.#ending ??= 'lost'
@@ -248,7 +270,7 @@ export class StepRunner {
     const earlier = this.#names.get(name)
     if (earlier !== undefined && (earlier.restarts === restarts || executing.size === 0))
       throw new TypeError(
-        `the step name ${labelOf(name)} is used twice in this job. In a loop, add the index to the name`,
+        `the step name ${labelOf(name)} is used twice in this job. In a loop, add the index to the name. To wait for one event in two places, await the same promise`,
       )
     const call = this.#calls.create(id, name, codec, this.#isInsideStep)
     this.#names.set(name, { promise: earlier?.promise ?? call.promise, restarts })
@@ -386,12 +408,15 @@ export class StepRunner {
     return this.#waits.remove(call.id)
   }
 
+  get #label(): string {
+    return `job ${decodedName(nameOf(this.#host.job))} of ${this.#host.root}`
+  }
+
   #warnIfSuspended(action: string): void {
     if (this.#ending !== 'suspended') return
-    const { root, job } = this.#host
     warnOf(
       'COORD_WARN_STEP_MISUSE',
-      `job ${decodedName(nameOf(job))} of ${root} ${action} after it was suspended`,
+      `${this.#label} ${action} after it was suspended`,
       'The job function awaited a promise outside a step while a sleep, an event wait or a child job was pending. Move that code into run.step().',
     )
   }
@@ -529,10 +554,9 @@ export class StepRunner {
   }
 
   #abandon(task: Task): void {
-    const { root, job } = this.#host
     warnOf(
       'COORD_WARN_STILL_RUNNING',
-      `step ${labelOf(task.call.name)} of job ${decodedName(nameOf(job))} of ${root} is still running although its signal aborted ${settleMs / 1000} s ago`,
+      `step ${labelOf(task.call.name)} of ${this.#label} is still running although its signal aborted ${settleMs / 1000} s ago`,
       'Its result will be discarded. Return from the step when step.signal aborts.',
     )
     this.#tasks.abandon(task)

@@ -26,6 +26,7 @@ interface Execution {
   readonly cancelLimit: (() => void) | undefined
   /** `run.retryInMs` when the execution started. A different value was set by the step, and applies only to it. */
   readonly retryInMs: number | undefined
+  readonly turn: number
 }
 
 interface Failure {
@@ -149,10 +150,36 @@ export class StepTasks {
 
   #execute(task: Task): void {
     const host = this.#host
-    const execution = { own: new StepExecution(), cancelLimit: host.limitStep(), retryInMs: host.run.retryInMs }
+    const { retryInMs } = host.run
+    const execution = { own: new StepExecution(), cancelLimit: host.limitStep(), retryInMs, turn: this.#calls.turn }
     task.isNoted = false
     this.executing.set(task, execution)
     void execution.own.perform(host, task.call.name, task.fn).then((outcome) => this.#settle(task, execution, outcome))
+    this.#claimBackoff(execution)
+  }
+
+  /** Moves a changed `run.retryInMs` to the step that has changed it. */
+  #claimBackoff({ own: { step }, retryInMs }: Execution): void {
+    const { run } = this.#host
+    if (step === undefined || Object.is(run.retryInMs, retryInMs)) return
+    step.retryInMs ??= run.retryInMs
+    run.retryInMs = retryInMs
+  }
+
+  /** Returns the valid backoff that a failed step has requested, or that it has inherited from the run. */
+  #takeBackoffMs(execution: Execution): number | undefined {
+    const { run } = this.#host
+    // After the function has settled, `run.retryInMs` applies to the job.
+    const isAbandoned = execution.own.isAborted && run.timeout === undefined
+    const { step } = execution.own
+    if (step?.retryInMs === undefined && !isAbandoned) this.#claimBackoff(execution)
+    const shared = run.retryInMs
+    run.retryInMs = step?.retryInMs ?? shared
+    const backoffMs = this.#host.requestedBackoffMs()
+    // An inherited `Infinity` ends one step, so that the steps that compensate for it are retried.
+    const isSpent = step?.retryInMs === undefined && backoffMs === Number.POSITIVE_INFINITY && !isAbandoned
+    run.retryInMs = isSpent ? undefined : shared
+    return backoffMs
   }
 
   #settle(task: Task, execution: Execution, outcome: StepOutcome): void {
@@ -161,6 +188,8 @@ export class StepTasks {
     execution.cancelLimit?.()
     const { run } = this.#host
     const isInterrupted = execution.own.isInterrupted || this.#host.wasInterrupted()
+    const ranAlone = this.executing.size === 0 && execution.turn === this.#calls.turn && !execution.own.isAborted
+    if (ranAlone) this.#claimBackoff(execution)
     const fail = (error: unknown, isFinal = false): void => this.#fail(task, execution, error, isFinal)
     if ('value' in outcome && !isInterrupted)
       this.#writer.add({ record: { kind: 'step', name: task.call.name }, ...outcome, onRejected: fail })
@@ -175,9 +204,8 @@ export class StepTasks {
     const { run } = this.#host
     const { name } = task.call
     const failures = this.#attempts.of(name).failures + 1
-    const backoffMs = this.#host.requestedBackoffMs() ?? backoffAfter(failures)
+    const backoffMs = this.#takeBackoffMs(execution) ?? backoffAfter(failures)
     const isEndless = backoffMs === Number.POSITIVE_INFINITY
-    run.retryInMs = isEndless ? undefined : execution.retryInMs
     const isTimeout = error !== undefined && error === run.timeout
     if (isTimeout) this.timedOut = Math.max(this.timedOut ?? 0, failures)
     // The recorded failure of an inner step would only be replayed by another attempt.

@@ -29,7 +29,9 @@ describe('a workflow on a member of release 0.3.0', () => {
         outcomes.push(await run.child(`parcel ${index}`, parcels, index))
       }
       await run.step('refund', () => executed.push(outcomes.join()))
-      return run.step('renew', async () => void (await orders.submit(2, { id: run.id, replace: true })))
+      return run.step('renew', async ({ signal }) => {
+        await orders.submit(2, { id: run.id, replace: true, signal })
+      })
     }
     await using _parcels = await parcels.work((value) => value)
     const job = await orders.submit(1, { id: 'order' })

@@ -331,6 +331,110 @@ describe('a recorded call', () => {
   })
 })
 
+describe('a job that replaces itself', () => {
+  /** Starts a job whose last step cancels the job and replaces it `delayMs` later. Returns its rounds. */
+  async function cancelDuringRenewal(ensemble: Ensemble, delayMs: number, passesSignal: boolean): Promise<unknown[]> {
+    const jobs = ensemble.coords[0].jobs('orders')
+    const rounds: unknown[] = []
+    await start(ensemble, async (round, run) => {
+      await run.step('charge', () => rounds.push(round))
+      if (round === 2) return
+      await run.step('renew', async (step) => {
+        await jobs.job('x').cancel()
+        if (delayMs > 0) await ensemble.sleep(delayMs)
+        await jobs.submit(2, { id: 'x', replace: true, signal: passesSignal ? step.signal : undefined })
+      })
+    })
+    await ensemble.advance(5000)
+    return rounds
+  }
+
+  for (const delayMs of [0, 300])
+    test(`stays cancelled if it passes step.signal ${delayMs} ms after cancel()`, async (ensemble) => {
+      assert.deepEqual(await cancelDuringRenewal(ensemble, delayMs, true), [1])
+    })
+
+  test('stays cancelled if the cancellation commits while its submission is in flight', async (ensemble, [a]) => {
+    const rounds: unknown[] = []
+    const { errors } = await start(ensemble, async (round, run) => {
+      await run.step('charge', () => rounds.push(round))
+      if (round === 2) return
+      await run.step('renew', async ({ signal }) => {
+        void a.delete('/jobs/orders/items/x/run')
+        void a.delete('/jobs/orders/items/x')
+        await a.jobs('orders').submit(2, { id: 'x', replace: true, signal })
+      })
+    })
+    await ensemble.advance(5000)
+    assert.deepEqual([rounds, errors], [[1], []])
+  })
+
+  test('continues with step.signal after it was a dead letter and was retried', async (ensemble, [a]) => {
+    let isDown = true
+    const { job, result } = await start(ensemble, async (round, run) => {
+      if (round === 2) return 'renewed'
+      await run.step('charge', () => isDown && decline(), { attempts: 1 })
+      return run.step('renew', async ({ signal }) => {
+        await a.jobs('orders').submit(2, { id: 'x', replace: true, signal })
+      })
+    })
+    await assert.rejects(result(), /declined/)
+    isDown = false
+    await ensemble.until(job.retry())
+    assert.equal(await result(), 'renewed')
+  })
+
+  test('causes a warning if it undoes a cancellation without the signal', async (ensemble) => {
+    const warnings = await warningsDuring(async () => void (await cancelDuringRenewal(ensemble, 300, false)))
+    assert.match(`${warnings[0]?.message}`, /job x .* was cancelled, but was submitted again/)
+  })
+})
+
+describe('the backoff that a step requests', () => {
+  for (const holder of ['step', 'run'] as const)
+    test(`through ${holder}.retryInMs does not affect a parallel or a later step`, async (ensemble) => {
+      const calls = { card: 0, parallel: 0, later: 0 }
+      const { result } = await start(ensemble, async (_, run) => {
+        const flaky = (name: 'parallel' | 'later'): Promise<unknown> =>
+          run.step(name, () => ensemble.sleep(50).then(() => ++calls[name] === 1 && decline()))
+        const card = run.step('card', async (step) => {
+          calls.card += 1
+          ;({ step, run })[holder].retryInMs = Number.POSITIVE_INFINITY
+          await ensemble.sleep(200)
+          decline()
+        })
+        await Promise.allSettled([card, flaky('parallel')])
+        await run.step('succeeds', async (step) => {
+          await ensemble.sleep(10)
+          ;({ step, run })[holder].retryInMs = Number.POSITIVE_INFINITY
+        })
+        await flaky('later')
+      })
+      await result()
+      assert.deepEqual(calls, { card: 1, parallel: 2, later: 2 })
+    })
+})
+
+describe('a failure that the job function rethrows after other steps', () => {
+  test('names the call that retries it', async (ensemble) => {
+    const { result } = await start(ensemble, (_, run) =>
+      run.step('ship', decline, { attempts: 1 }).finally(() => run.step('notify', () => {})),
+    )
+    await assert.rejects(result(), /only retry\(\{ step: "ship" \}\) runs it again/)
+  })
+
+  test('fails the job at once as the cause of another error', async (ensemble) => {
+    const { result, errors } = await start(ensemble, (_, run) =>
+      run.step('ship', decline, { attempts: 1 }).catch(async (cause) => {
+        await run.step('refund', () => {})
+        throw new Error('order failed', { cause })
+      }),
+    )
+    await assert.rejects(result(), /order failed/)
+    assert.equal(errors.length, 1)
+  })
+})
+
 describe('the result of a step', () => {
   it('fails the job at once and names the fix if valueEncoding cannot store it', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
