@@ -107,6 +107,8 @@ async function ensureTable(pool: PostgresPool, table: Table): Promise<void> {
 function explain(error: unknown, { name: table, columns, privileges }: Table): string {
   // A failed connection to a host with several addresses is an AggregateError with an empty message.
   const failure = `the PostgreSQL query failed: ${messageOf(error) || codeOf(error)}`
+  if (codeOf(error) === insufficientPrivilege && failure.includes('row-level security'))
+    return `${failure}. As an administrator, run: create policy coord on ${table} to <the application's role> using (true)`
   if (codeOf(error) === insufficientPrivilege)
     return `${failure}. As an administrator, run: create table if not exists ${table} ${columns}; grant ${privileges} on ${table} to <the application's role>`
   if (codeOf(error) === readOnlyTransaction) return `${failure}. Connect the pool to the primary, with write access`

@@ -34,7 +34,11 @@ export async function writeDurably<T>(
     // Wait after an error too, because callers take an error such as COORD_NODE_EXISTS for proof of an earlier write.
     await session.awaitArchive('always', { signal }).catch((cause: unknown) => {
       throwIfAborted(signal)
-      throw new CoordError('COORD_NOT_ARCHIVED', `the writes may not be in the archive: ${messageOf(cause)}`, { cause })
+      throw new CoordError(
+        'COORD_NOT_ARCHIVED',
+        `the writes may not be in the archive, because the wait for it failed: ${messageOf(cause)}`,
+        { cause },
+      )
     })
   }
 }
@@ -45,7 +49,7 @@ export async function writeDurably<T>(
  *
  * - `always` waits through an outage of the archive.
  * - `afterCrash` gives up when a call to the archive fails.
- * - `ifCrashing` is like `afterCrash`, but waits only while the ensemble is being lost repeatedly.
+ * - `ifCrashing` is like `afterCrash`, but waits only just after an ensemble was lost, or during a crash loop.
  */
 export function waitForArchive(
   clock: Timers,

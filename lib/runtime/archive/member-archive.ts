@@ -69,7 +69,8 @@ export class MemberArchive {
     return {
       description: archive.store.description,
       lagMs,
-      failure: inactivity ?? failure ?? this.archiver?.failure,
+      failure:
+        inactivity ?? failure ?? this.archiver?.failure ?? this.archiver?.accessFailure ?? this.restorer?.failure,
       isRestoring: this.restorer?.isProgressing === true,
     }
   }
@@ -96,7 +97,7 @@ export class MemberArchive {
   }
 
   onServingChanged(): void {
-    this.restorer?.reset()
+    this.restorer?.onServingChanged(this.#context.peer().status.serving)
     this.archiver?.onServingChanged(this.#context.peer())
     this.confirmations.onServingChanged()
   }

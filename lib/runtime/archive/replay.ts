@@ -1,5 +1,5 @@
 /** Rebuilds the replicated state from a chain: reads its snapshot, and replays the log that follows it. */
-import { messageOf } from '../../base/errors.ts'
+import { CoordError, hasCode, messageOf } from '../../base/errors.ts'
 import { formatZxid } from '../../base/zxid.ts'
 import { ReplicatedState } from '../../core/state/apply.ts'
 import { TreeRestoration } from '../../core/state/restoration.ts'
@@ -44,6 +44,8 @@ export async function replayChain(
   const partObjects = listPartNames(head).map((name) => ({ name, number: objectBytes / 1024 }))
   const parts = concatenate(download(store, partObjects, signal), nextSlice)
   const { clusterId, takenAt } = await readSnapshot(parts, signal, undefined, tree).catch((cause: unknown) => {
+    if (hasCode(cause, 'COORD_SNAPSHOT_DAMAGED'))
+      throw new CoordError('COORD_SNAPSHOT_DAMAGED', `the snapshot of ${head.name} is damaged`, { cause })
     throw new Error(`the snapshot ${head.name} could not be read: ${messageOf(cause)}`, { cause })
   })
   const state = new ReplicatedState(tree.finish())

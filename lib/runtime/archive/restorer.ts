@@ -3,7 +3,7 @@
  * that it can be abandoned as soon as a leader returns or another process is faster.
  */
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
-import { messageOf } from '../../base/errors.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
 import { oneLine } from '../../base/foreign-text.ts'
 import { zxidZero } from '../../base/zxid.ts'
 import type { ArchiveReading, LeaseAction } from '../../core/lease/protocol.ts'
@@ -34,10 +34,12 @@ const retryMs: BackoffRange = { first: 1000, max: 30_000 }
 export class Restorer {
   /** The result of the last restore, until `reset`. */
   reading: ArchiveReading | undefined
+  /** Why the last restore has failed, until `reset`. */
+  failure: string | undefined
   readonly #context: RestorerContext
   #running: { readonly key: string; readonly cancel: AbortController } | undefined
   #state: ReplicatedState | undefined
-  #failure: string | undefined
+  #hasWarned = false
   #busyUntil = Number.NEGATIVE_INFINITY
   #downloads = 0
   #backoff: { readonly ms: number; readonly until: number } | undefined
@@ -53,9 +55,9 @@ export class Restorer {
 
   /** Describes the restore that is running or has failed. */
   get text(): string | undefined {
-    return (
-      this.#failure ?? (this.#running && `this replica is reading the archive (${this.#context.store.description})`)
-    )
+    const archive = `the archive (${this.#context.store.description})`
+    if (this.failure === undefined) return this.#running && `this replica is reading ${archive}`
+    return `no new ensemble starts, because ${archive} cannot be restored: ${this.failure}`
   }
 
   /** Starts the restore, unless it is already running or has just failed. */
@@ -77,10 +79,18 @@ export class Restorer {
     return state
   }
 
+  onServingChanged(isServing: boolean): void {
+    this.reset()
+    if (!isServing || !this.#hasWarned) return
+    this.#hasWarned = false
+    // The application may receive the earlier warning only now, and must not follow its advice.
+    this.#context.warn('an ensemble is serving, so the earlier failure to restore the archive needs no further action')
+  }
+
   /** Abandons the restore and frees its state. */
   reset(): void {
     this.#cancel()
-    this.#failure = undefined
+    this.failure = undefined
     this.#backoff = undefined
     this.#downloads = 0
   }
@@ -119,13 +129,17 @@ export class Restorer {
   }
 
   #onFailed(error: unknown): void {
-    const { store, clock, warn } = this.#context
-    const isFirst = this.#failure === undefined
+    const { clock, warn } = this.#context
+    const isFirst = this.failure === undefined
     const ms = nextBackoffMs(retryMs, this.#backoff?.ms ?? 0)
     this.#backoff = { ms, until: clock.now() + ms }
     this.#cancel()
-    this.#failure = `no new ensemble starts, because the archive (${store.description}) cannot be restored: ${oneLine(messageOf(error))}`
-    if (isFirst) warn(this.#failure)
+    const advice = hasCode(error, 'COORD_SNAPSHOT_DAMAGED')
+      ? '. To accept the loss of that object and of all later writes, delete it and then the lease record'
+      : ''
+    this.failure = `${oneLine(messageOf(error))}${advice}`
+    this.#hasWarned = true
+    if (isFirst) warn(this.text as string)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Chooses the chain from which a new ensemble starts, or explains why no ensemble may start (rules A5 to A7). */
 import { formatZxid, type Zxid } from '../../base/zxid.ts'
-import type { ArchiveMark } from '../../core/lease/record.ts'
+import type { ArchiveMark, Predecessor } from '../../core/lease/record.ts'
 import type { ArchiveStore } from './archive-store.ts'
 import {
   type Chain,
@@ -92,4 +92,9 @@ async function readSeries(
 
 function describe({ name, chain, head }: Series): string {
   return `v1/${name}/ (last snapshot at ${new Date(head.takenAt).toISOString()}, log up to zxid ${formatZxid(chain.end)})`
+}
+
+/** Without the old lease record, nothing shows how the archived ensemble ended, or whether it has. */
+export function adoptionText({ clusterId, archivedAt = 0 }: Predecessor): string {
+  return `the lease record was missing, so this ensemble started with a copy of the archive of the ensemble ${clusterId}, whose last write is from ${new Date(archivedAt).toISOString()}. Nothing is lost if that ensemble was closed and its archive is intact. If it is still running, give each environment its own archive`
 }

@@ -297,6 +297,27 @@ describe('the archive', () => {
         assert.equal(runs, 1)
       })
 
+    it('count every crash after the first if a job crashes its replica at once', async () => {
+      await using replicas = new ArchivedReplicas()
+      let replica = await replicas.join()
+      await replicas.until(replica.coord.durably(() => replica.coord.jobs('orders').submit(1, { id: 'a' })))
+      const crash = (): Promise<never> => {
+        replicas.crash(replica)
+        return forever()
+      }
+      for (let crashes = 0; crashes < 3; crashes += 1) {
+        void replica.coord
+          .jobs('orders')
+          .work(crash, { attempts: 2 })
+          .then((worker) => worker.on('failed', ignore), ignore)
+        await replicas.waitFor(() => !replica.machine.isUp)
+        replica = await replicas.join()
+      }
+      const jobs = replica.coord.jobs('orders')
+      ;(await replicas.until(jobs.work(() => 'ran again', { attempts: 2 }))).on('failed', ignore)
+      await assert.rejects(replicas.until(jobs.job('a').result()), { code: 'COORD_JOB_FAILED' })
+    })
+
     it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots', async () => {
       await using replicas = new ArchivedReplicas()
       const first = await replicas.join()
@@ -455,12 +476,41 @@ describe('the archive', () => {
       assert.ok(trees.size === 1 && trees.has(next.machine.member?.state.tree))
     })
 
+    it('confirms writes at once after a repair, and withdraws its warning', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      replicas.faultOf = () => ({ failure: 'rejected' })
+      const next = await expectRefusal(replicas, /access denied/)
+      assert.equal(next.coord.explain().bootstrapLease?.archive?.failure, 'access denied')
+      heal(replicas)
+      await replicas.until(next.coord.ready())
+      await confirm(replicas, next, '/b')
+      assert.equal(next.coord.explain().bootstrapLease?.archive?.failure, undefined)
+      assert.match(next.warnings.at(-1) ?? '', /needs no further action/)
+    })
+
+    it('names the head of a snapshot with a damaged part', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      replicas.objects?.set(replicas.names.find((name) => name.includes('.part.')) as string, new Uint8Array(9))
+      await expectRefusal(replicas, /\.head\.\S+ is damaged.*delete it/)
+    })
+
+    it('reports no loss after a move', async () => {
+      await using replicas = new ArchivedReplicas()
+      await writeAndClose(replicas, '/a')
+      replicas.lease.set(undefined)
+      const { warnings } = await replicas.join()
+      assert.match(warnings.join(), /started with a copy of the archive/)
+      assert.doesNotMatch(warnings.join(), /writes are lost/)
+    })
+
     it('names a damaged object, and starts empty once the objects and the record are deleted', async () => {
       await using replicas = new ArchivedReplicas()
       await writeAndClose(replicas, '/a')
       const name = replicas.names.find((object) => object.includes('.log.')) as string
       replicas.objects?.get(name)?.fill(0, 8, 12)
-      const next = await expectRefusal(replicas, new RegExp(`${name} is damaged`))
+      const next = await expectRefusal(replicas, new RegExp(`${name} is damaged.*delete it and then the lease record`))
       replicas.deleteObjects(() => true)
       replicas.lease.set(undefined)
       await replicas.until(next.coord.ready())

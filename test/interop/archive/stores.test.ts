@@ -92,6 +92,18 @@ describe('postgresArchive, with a real PostgreSQL server', function () {
     },
   })
 
+  it('gives advice that works if row-level security denies a write', async () => {
+    await postgresArchive(pool, 'secured').list(signal)
+    await server.query(`create role orders login; grant select, insert, delete on coord_archive_objects to orders;
+      alter table coord_archive_objects enable row level security`)
+    const restricted = new pg.Pool({ connectionString: server.url('postgres', 'orders') })
+    await using _ = { [Symbol.asyncDispose]: () => restricted.end() }
+    const put = (): Promise<void> => postgresArchive(restricted, 'secured').put('a', new Uint8Array(1), signal)
+    const [, advice = ''] = /run: (.+)/.exec(String(await put().catch((error: unknown) => error))) ?? []
+    await server.query(advice.replace("<the application's role>", 'orders'))
+    await put()
+  })
+
   it('keeps the data of a service that scales to zero', () => scaleToZero(postgresArchive(pool, 'service')))
 })
 
