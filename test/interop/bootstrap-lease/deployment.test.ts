@@ -11,6 +11,7 @@ import { Bundle } from '../../support/bundle.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { exampleManifest } from './api-server.ts'
 import { replaceOnce } from './examples.ts'
+import { PostgresServer } from './postgres-server.ts'
 import { programPath, requireStore } from './programs.ts'
 import { isSelected } from './selection.ts'
 
@@ -22,6 +23,7 @@ interface Scenario {
   readonly name: string
   /** Whether the scenario disturbs the control plane, and must therefore run alone. */
   readonly isExclusive?: boolean
+  readonly hasArchive?: boolean
 }
 
 /**
@@ -30,14 +32,31 @@ interface Scenario {
  */
 function buildImage(bundle: Bundle): string {
   const program = bundle.programOf(example)
-  const mounted = 'kubernetesLease("orders", { account: process.env.ACCOUNT })'
+  const mounted = 'kubernetesLease("orders", { account: process.env.ACCOUNT }), ...(await createArchiveOptions())'
   const source = replaceOnce(readFileSync(program, 'utf8'), 'kubernetesLease("orders")', mounted)
-  const start = `import { startWorkload } from ${JSON.stringify(bundle.programOf(workload))}\nstartWorkload(coord, probes)`
+  const start = `import { createArchiveOptions, startWorkload } from ${JSON.stringify(bundle.programOf(workload))}\nstartWorkload(coord, probes)`
   writeFileSync(program, `${replaceOnce(source, 'port: 7400', 'port: Number(process.env.COORD_PORT)')}\n${start}\n`)
   return dirname(program)
 }
 
-const names = ['rollouts', 'deletions', 'scaling', 'evictions', 'broken-versions', 'no-close', 'api-server']
+/** Returns the example's manifest, with the variables that give the pods an archive. */
+function addArchive(server: PostgresServer, name: string): string {
+  const variables = Object.entries({ ARCHIVE_URL: server.url(), ARCHIVE_NAME: name })
+  const entries = variables.map(([key, value]) => `- { name: ${key}, value: '${value}' }\n            `)
+  return replaceOnce(exampleManifest, '- name: POD_IP', `${entries.join('')}- name: POD_IP`)
+}
+
+const names = [
+  'rollouts',
+  'deletions',
+  'scaling',
+  'evictions',
+  'broken-versions',
+  'no-close',
+  'archive-stops',
+  'archive-crashes',
+  'api-server',
+]
 
 describe('the example Deployment, with real Kubernetes controllers', function () {
   this.timeout(3_600_000)
@@ -68,9 +87,12 @@ describe('the example Deployment, with real Kubernetes controllers', function ()
     cleanups.push(kubelet.stop)
     const lanes: Promise<unknown>[] = Array.from({ length: Number(process.env['LANES'] ?? 3) }, async () => {})
     const selected = scenarios.filter(({ name }) => isSelected(tests.get(name) as Mocha.Test))
+    const postgres = selected.some(({ hasArchive }) => hasArchive) ? await PostgresServer.create() : undefined
+    cleanups.unshift(() => postgres?.[Symbol.asyncDispose]())
     for (const [index, scenario] of selected.entries()) {
       const turn = scenario.isExclusive ? Promise.all(lanes) : lanes[index % lanes.length]
-      const rig = { cluster, kubelet, directory, manifest: exampleManifest }
+      const manifest = postgres && scenario.hasArchive ? addArchive(postgres, scenario.name) : exampleManifest
+      const rig = { cluster, kubelet, directory, manifest }
       const result = Promise.resolve(turn).then(() => runScenario(rig, scenario))
       lanes[index % lanes.length] = result.catch(() => {})
       results.set(scenario.name, result)

@@ -178,6 +178,57 @@ export const scenarios = [
     },
   },
   {
+    name: 'archive-stops',
+    hasArchive: true,
+    async steps(service, step) {
+      await service.patch({ minReadySeconds: 0, strategy: { type: 'Recreate', rollingUpdate: null } })
+      await step('rollout restart with Recreate', restart(service), { mustReplace: true })
+      await step(
+        'scale to zero and back',
+        async () => {
+          const pods = service.pods()
+          await scale(service, 0)()
+          await until('all pods have exited', () => pods.every((pod) => pod.child === undefined))
+          await scale(service, 3)()
+        },
+        { mustReplace: true },
+      )
+    },
+  },
+  {
+    name: 'archive-crashes',
+    hasArchive: true,
+    async steps(service, step) {
+      await service.patch(defaultStrategy)
+      await step(
+        'kill all pods',
+        async () => {
+          const pods = service.pods()
+          for (const pod of pods) crash(pod)
+          await remove(service, pods, ' --force --grace-period=0')
+        },
+        { mustReplace: true, mayLoseData: true, maxPauseS: 60 },
+      )
+      await step(
+        'a version that crashes, with the default strategy, and its rollback',
+        brokenRollout(service, 'crashes-after-8', 40_000),
+        { mayLoseData: true, maxPauseS: 90 },
+      )
+      await service.patch({ strategy: { type: 'Recreate', rollingUpdate: null } })
+      await step(
+        'a version that crashes in all pods, and its rollback',
+        async () => {
+          await service.setImage('crashes-after-8')
+          const countCrashed = () =>
+            withImage(service, 'crashes-after-8').filter(({ exits }) => exits.length > 0).length
+          await until('all pods have crashed', () => countCrashed() === 3)
+          await service.kubectl('rollout undo deployment/orders')
+        },
+        { mustReplace: true, mayLoseData: true, maxPauseS: 90 },
+      )
+    },
+  },
+  {
     name: 'api-server',
     isExclusive: true,
     async steps(service, step) {

@@ -23,8 +23,8 @@ export function violationsOf(events) {
 }
 
 /** Applies the manifest in a namespace of its own, and runs a scenario's steps. Resolves with their reports. */
-export async function runScenario(rig, { name, steps }) {
-  const service = new Service(rig, name)
+export async function runScenario(rig, { name, steps, hasArchive = false }) {
+  const service = Object.assign(new Service(rig, name), { hasArchive })
   const [lines, failures] = [[], []]
   async function step(title, act, expectations) {
     try {
@@ -46,6 +46,7 @@ class Service {
   #requests = []
   #lostBefore = new Set()
   #isOver = false
+  #countedUntil = 0
 
   constructor({ cluster, kubelet, directory, manifest }, namespace) {
     Object.assign(this, { cluster, kubelet, manifest, namespace, journal: join(directory, namespace, 'journal') })
@@ -121,13 +122,15 @@ class Service {
 
   /**
    * Runs one step and checks the outcome. No step may break mutual exclusion or token order. By default, a step must
-   * also keep the ensemble, all acknowledged writes and all sessions, and must not pause writes for more than 5 s.
+   * also keep the ensemble, all acknowledged writes and all sessions, and must not pause writes for more than 5 s. No
+   * step may lose a workflow that `durably` has confirmed.
    */
   async step(
     act,
     {
       mayLoseData = false,
-      mayReplace = mayLoseData,
+      mustReplace = false,
+      mayReplace = mayLoseData || mustReplace,
       maxPauseS = mayReplace ? 50 : 5,
       mayLoseSessions = maxPauseS > 5,
     } = {},
@@ -174,11 +177,15 @@ class Service {
       .filter(({ by }) => !frozen.some(({ name }) => by.startsWith(name)))
       .flatMap(({ message = '' }) => /event loop was blocked for (\S+) s/.exec(message)?.[1] ?? [])
     const voters = members.filter(({ voter }) => voter)
+    const workflows = await this.#finishWorkflows(end)
     const summary = [
       `${((end - start) / 1000).toFixed(0)} s`,
       `pause ${pauseS.toFixed(1)} s`,
       `${times.length - 2} writes, ${missing.length} lost`,
       `${failed.length} of ${requests.length} requests failed${failed.length ? ` (${[...new Set(failed.map(({ body }) => body))].join()})` : ''}`,
+      ...(this.hasArchive
+        ? [`${workflows.confirmed} workflows, ${workflows.resumed} resumed in a new ensemble, ${workflows.lost} lost`]
+        : []),
       `${lost} sessions lost`,
       `${voters.filter(({ role }) => role !== 'unreachable').length} of ${voters.length} voters up`,
       isReplaced ? 'NEW ensemble' : 'same ensemble',
@@ -192,11 +199,31 @@ class Service {
     check(mayLoseData || missing.length === 0, 'acknowledged writes are missing')
     check(mayLoseData || new Set(visits).size === visits.length, 'the counter repeated a value')
     check(mayReplace || !isReplaced, 'the ensemble was replaced')
+    check(!mustReplace || isReplaced, 'the ensemble was not replaced')
+    check(!mustReplace || workflows.resumed > 0, 'no workflow was in progress')
+    check(workflows.lost === 0, 'confirmed workflows are lost')
+    check(workflows.rekeyed === 0, 'a workflow ran with two keys')
     // An overloaded machine causes pauses and lost sessions by itself.
     if (stalls.length > 0) return summary
     check(mayLoseSessions || lost === 0, 'sessions were lost')
     check(pauseS <= maxPauseS, 'the pause was too long')
     return summary
+  }
+
+  /** Waits for the workflows that were confirmed in a step, and counts their outcomes. */
+  async #finishWorkflows(end) {
+    const count = () => {
+      const events = this.events()
+      const confirmed = events.filter(({ type, at }) => type === 'confirmed' && at >= this.#countedUntil && at < end)
+      const steps = confirmed.map(({ name }) => events.filter((event) => event.type === 'step' && event.name === name))
+      const countVarying = (field) => steps.filter((own) => new Set(own.map((event) => event[field])).size > 1).length
+      const lost = steps.filter((own) => !own.some(({ step }) => step === 'ship')).length
+      return { confirmed: confirmed.length, lost, resumed: countVarying('cluster'), rekeyed: countVarying('key') }
+    }
+    await until('the workflows have ended', () => count().lost === 0, 120_000).catch(() => {})
+    const counts = count()
+    this.#countedUntil = end
+    return counts
   }
 
   async remove() {

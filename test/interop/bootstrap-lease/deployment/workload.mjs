@@ -2,8 +2,15 @@
 // what it sees to the namespace's journal. Times come from the monotonic clock, which all processes share.
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
 
-const { JOURNAL: journal, HOSTNAME: pod, IMAGE: image } = process.env
+const {
+  JOURNAL: journal,
+  HOSTNAME: pod,
+  IMAGE: image,
+  ARCHIVE_URL: archiveUrl,
+  ARCHIVE_NAME: archiveName,
+} = process.env
 const by = `${pod}.${process.pid}`
 const now = () => Number(process.hrtime.bigint() / 1000n) / 1000
 const note = (type, fields, at = now()) => appendFileSync(journal, `${JSON.stringify({ type, at, by, ...fields })}\n`)
@@ -14,6 +21,34 @@ async function hold(name, holder, ms) {
     const at = now()
     if (!holder.held) return
     note('held', { name, token: `${holder.token}` }, at)
+  }
+}
+
+/** The `archive` option, in the scenarios that have one. */
+export async function createArchiveOptions() {
+  if (archiveUrl === undefined) return {}
+  const { default: pg } = await import('pg')
+  const pool = new pg.Pool({ connectionString: archiveUrl, max: 2, allowExitOnIdle: true }).on('error', () => {})
+  return { archive: postgresArchive(pool, archiveName) }
+}
+
+/** Starts a worker, and returns a function that submits a workflow. The workflow sleeps, so that a stop interrupts it. */
+function startWorkflows(coord) {
+  const orders = coord.jobs('orders')
+  const perform = async (_, run) => {
+    const noteStep = (step) => note('step', { step, name: run.id, key: run.key, cluster: coord.member.clusterId })
+    await run.step('charge', () => noteStep('charge'))
+    await run.sleep('pack', 5000)
+    await run.step('ship', () => noteStep('ship'))
+  }
+  coord
+    .ready()
+    .then(() => orders.work(perform, { capacity: 20, attempts: 100 }))
+    .catch((error) => note('warning', { message: error.message }))
+  return async (count) => {
+    const id = `${by}.${count}`
+    await coord.durably(() => orders.submit(new Uint8Array(), { id, idKeptMs: 3_600_000 }))
+    note('confirmed', { name: id })
   }
 }
 
@@ -34,6 +69,7 @@ export function startWorkload(coord, probes) {
     await coord.create(`/writes/${by}.${count}`)
     note('written', { name: `${by}.${count}` })
   })
+  if (archiveUrl !== undefined) void repeat(700, startWorkflows(coord))
   probes['/view'] = (_request, response) =>
     response.end(JSON.stringify({ ...coord.member.toJSON(), reason: coord.explain().reason }))
   probes['/writes'] = (_request, response) =>
