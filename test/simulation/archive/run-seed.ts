@@ -151,7 +151,13 @@ class Run {
     const { clusterId } = (this.#running[0] as Replica).coord.member
     const closing = []
     for (const { coord } of this.#running.splice(0)) {
-      closing.push(coord.close())
+      // The other writers keep the archive current, so only a write just before the close depends on the final upload.
+      this.#count += 1
+      closing.push(
+        this.#write(coord, `/w${this.#count}`)
+          .catch(ignore)
+          .then(() => coord.close()),
+      )
       if (this.#random.chance(0.6)) await this.#pass(400)
     }
     await this.#replicas.until(Promise.all(closing))
@@ -225,14 +231,16 @@ class Run {
     for (const worker of await Promise.all([orders, poison])) worker.on('failed', ignore)
   }
 
+  async #write(coord: Replica['coord'], path: string): Promise<void> {
+    await coord.create(path, 1)
+    this.#acknowledged.push({ path, cluster: coord.member.clusterId })
+  }
+
   async #keepWriting({ coord, machine }: Replica): Promise<void> {
     while (coord.state !== 'closed' && !this.#isQuiet) {
       this.#count += 1
       const [id, kind] = [`w${this.#count}`, this.#count % 4]
-      const write = async (): Promise<void> => {
-        await coord.create(`/${id}`, 1)
-        this.#acknowledged.push({ path: `/${id}`, cluster: coord.member.clusterId })
-      }
+      const write = (): Promise<void> => this.#write(coord, `/${id}`)
       const submit = (): Promise<unknown> =>
         coord.durably(() => coord.jobs('orders').submit(1, { id, idKeptMs: 86_400_000 }))
       try {
