@@ -55,6 +55,20 @@ describe('the voters of an ensemble with a bootstrap lease', () => {
     assert.equal(oldest.coord.member.role, 'observer')
   })
 
+  it('all close together without a warning that they could not be removed', async () => {
+    for (const gapMs of [0, 1, 2, 3, 5, 8]) {
+      await using replicas = new Replicas()
+      const all = await five(replicas)
+      const closing = []
+      for (const { coord } of all) {
+        closing.push(coord.close())
+        await replicas.advance(gapMs)
+      }
+      await replicas.until(Promise.all(closing))
+      assert.doesNotMatch(all.flatMap(({ warnings }) => warnings).join(), /could not be removed/)
+    }
+  })
+
   it('grow back when a partition ends', async () => {
     await using replicas = new Replicas()
     const all = await five(replicas)
