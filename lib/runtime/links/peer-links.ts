@@ -252,6 +252,15 @@ export class PeerLinks {
     return this.#byId.has(id) || (await this.#identify(address)) === id
   }
 
+  /** Dials this member's own address, and returns true if that fails or reaches another process. */
+  async isOwnAddressWrong(): Promise<boolean> {
+    const self = this.#self
+    if (self === undefined) return false
+    const found = await this.#identify(self.address)
+    // The result says nothing if the member has stopped or restarted meanwhile.
+    return found !== 'self' && this.#self === self && !this.#closed
+  }
+
   async #identify(address: string): Promise<MemberId | 'self' | undefined> {
     if (this.#closed) return undefined
     const probe = new AbortController()

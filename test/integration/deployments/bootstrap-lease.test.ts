@@ -4,7 +4,9 @@ import { writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { type BootstrapLease, joinEnsemble } from 'embedded-coord'
 import { run } from '../../../adapters/cli/run.ts'
+import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
 
 /** The record of a closed ensemble, which lets a replica start without waiting. */
 const closed = '{"format":1,"cluster":"old","epoch":1,"addresses":[],"replaceAfterMs":30000,"isClosed":true}'
@@ -23,6 +25,29 @@ function memoryLease(initial: string): BootstrapLease {
     },
   }
 }
+
+describe('a replica with the advertise option', () => {
+  it('warns if it cannot reach itself at that address, and only then', async () => {
+    const [port, wrongPort] = await freePorts(2)
+    const bootstrap = memoryLease(closed)
+    const warnings: string[] = []
+    const start = async (listenPort: number, advertised: number) => {
+      const advertise = `ws://127.0.0.1:${advertised}`
+      const coord = await joinEnsemble({ listen: { port: listenPort }, advertise, bootstrap, waitFor: 'start' })
+      coord.member.on('warning', (message) => warnings.push(message))
+      await coord.ready()
+      return coord
+    }
+    await using _right = await start(port as number, port as number)
+    await using _wrong = await start(0, wrongPort as number)
+    await until('the replica warns', () => warnings.length > 0)
+    assert.equal(warnings.length, 1)
+    assert.match(
+      warnings.join(),
+      new RegExp(`cannot reach itself at its advertised address ws://127.0.0.1:${wrongPort}/`),
+    )
+  }).timeout(120_000)
+})
 
 describe('a worker-thread member that uses a bootstrap lease', function () {
   this.timeout(120_000)
