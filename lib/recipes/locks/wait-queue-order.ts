@@ -35,6 +35,7 @@ export class WaitQueueOrder {
   readonly #waitsFor: (name: string) => boolean
   #listing: Listing = { pzxid: 0n, names: new Set(), predecessors: [] }
   #reading: Promise<Listing> | undefined
+  #ahead: Promise<Listing | undefined> | undefined
 
   constructor(session: RecipeSession, queuePath: string, waitsFor: (name: string) => boolean) {
     this.session = session
@@ -43,10 +44,25 @@ export class WaitQueueOrder {
   }
 
   /**
+   * Starts a listing for the next `read`. Call it right after requesting a waiter's node: a session responds in order,
+   * so the listing contains the node, and a remote client saves a round trip.
+   */
+  listAhead(): void {
+    // Wait for a microtask, so that the listing also contains the nodes of concurrent calls.
+    this.#ahead = Promise.resolve()
+      .then(() => this.#list())
+      .catch(() => undefined)
+  }
+
+  /**
    * Lists the wait queue, unless the cached listing was read after the waiter's node was created. Resolves with whether
    * the new listing contains the waiter, or with undefined if the cached listing was used.
    */
   async read({ name, token }: WaiterId, signal: AbortSignal | undefined): Promise<boolean | undefined> {
+    const ahead = this.#ahead
+    this.#ahead = undefined
+    const early = ahead && (await untilAborted(ahead, signal))
+    if (early !== undefined && early.pzxid >= token) return early.names.has(name)
     if (this.#listing.pzxid >= token) return undefined
     // Concurrent waiters share one listing. A listing that is already in flight may predate this waiter and must then
     // be repeated.

@@ -184,21 +184,22 @@ export async function claimOnce(
  */
 const orders = new Shared<RecipeSession, WaitQueueOrder>()
 
+const keyOf = (queuePath: string, { suffix }: WaiterKind): string => `${suffix} ${queuePath}`
+
+interface QueuedWaiter extends WaiterNode {
+  readonly order: WaitQueueOrder
+}
+
 /** Runs `action` with the cached child list of the waiter's queue. Deletes the waiter node if `action` fails. */
 async function withOrder<T>(
-  waiter: WaiterNode,
+  waiter: QueuedWaiter,
   queuePath: string,
   kind: WaiterKind,
   action: (order: WaitQueueOrder) => Promise<T>,
 ): Promise<T> {
-  const { session } = waiter
+  const { session, order } = waiter
   try {
-    return await orders.use(
-      session,
-      `${kind.suffix} ${queuePath}`,
-      () => new WaitQueueOrder(session, queuePath, kind.waitsFor),
-      action,
-    )
+    return await orders.use(session, keyOf(queuePath, kind), () => order, action)
   } catch (error) {
     void waiter.leave()
     throw error
@@ -210,9 +211,18 @@ async function appendWaiter(
   context: RecipeContext,
   queuePath: string,
   signal: AbortSignal | undefined,
-  { suffix, data = ownedBy(context) }: WaiterKind,
-): Promise<WaiterNode> {
-  return await createWaiter(context, openSession(context), queuePath, data, signal, suffix)
+  kind: WaiterKind,
+): Promise<QueuedWaiter> {
+  const { suffix, waitsFor, data = ownedBy(context) } = kind
+  const session = openSession(context)
+  throwIfAborted(signal)
+  const created = createWaiter(context, session, queuePath, data, signal, suffix)
+  const startOrder = (): WaitQueueOrder => {
+    const order = new WaitQueueOrder(session, queuePath, waitsFor)
+    order.listAhead()
+    return order
+  }
+  return await orders.use(session, keyOf(queuePath, kind), startOrder, async (order) => ({ ...(await created), order }))
 }
 
 /** Creates an ephemeral sequential node with a unique prefix. On failure, removes any node that was created. */
