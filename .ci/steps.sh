@@ -84,5 +84,5 @@ real_time_steps=(
   "check 300 npm start"
 )
 if [[ -n $CI_FULL ]]; then
-  real_time_steps+=("interop 1800 npm run test:interop -- systems/")
+  real_time_steps+=("interop 1800 npm run test:interop -- systems/" "package 3600 npm run test:package -- nest-and-next")
 fi
