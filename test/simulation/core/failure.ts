@@ -4,7 +4,7 @@ import { runSchedule } from './run-seed.ts'
 import type { Schedule } from './schedule.ts'
 
 export interface Failure {
-  /** The name of the violated invariant, `Assertion` if the core threw, or else the error's name. */
+  /** The name of the violated invariant, `Assertion` if an assertion failed, or else the error's name. */
   readonly check: string
   readonly message: string
 }
@@ -12,7 +12,7 @@ export interface Failure {
 export function failureOf(error: unknown): Failure {
   if (error instanceof Violation) return { check: error.invariant, message: error.message }
   if (!(error instanceof Error)) return { check: 'Error', message: String(error) }
-  const check = error.name === 'CoordError' || error.name === 'AssertionError' ? 'Assertion' : error.name
+  const check = error.name === 'AssertionError' ? 'Assertion' : error.name
   return { check, message: error.message }
 }
 

@@ -1,18 +1,27 @@
 import assert from 'node:assert/strict'
-import { InvariantError } from '../../../lib/base/errors.ts'
-import { isFailedCheck } from '../../simulation/mutants/verdict.ts'
+import { CoordError, InvariantError } from '../../../lib/base/errors.ts'
+import { failureOf } from '../../simulation/core/failure.ts'
+import { Violation } from '../../simulation/core/invariants/invariant.ts'
+import { isCheck, isFailedCheck } from '../../simulation/mutants/verdict.ts'
 
 describe('a test failure under a mutant', () => {
   const wrap = (cause: Error): Error => new Error('property failed', { cause })
+  const judge = (error: Error) => [isFailedCheck(error), isFailedCheck(wrap(error)), isCheck(failureOf(error).check)]
 
   it('is a kill if an assertion or an invariant failed', () => {
-    for (const error of [new assert.AssertionError({ message: 'wrong' }), new InvariantError('broken')])
-      assert.deepEqual([isFailedCheck(error), isFailedCheck(wrap(error))], [true, true])
+    const violation = new Violation('TotalOrder', 'reordered')
+    for (const error of [new assert.AssertionError({ message: 'wrong' }), new InvariantError('broken'), violation])
+      assert.deepEqual(judge(error), [true, true, true])
   })
 
   it('is no kill if the code crashed or the test timed out', () => {
     const timeout = Object.assign(new Error('timeout'), { code: 'ERR_MOCHA_TIMEOUT' })
     for (const error of [new SyntaxError('x'), new ReferenceError('x'), new TypeError('x'), timeout])
-      assert.deepEqual([isFailedCheck(error), isFailedCheck(wrap(error))], [false, false])
+      assert.deepEqual(judge(error), [false, false, false])
+  })
+
+  it('is no kill in a simulation if the code threw any other error', () => {
+    for (const error of [new Error('x'), new CoordError('COORD_NO_NODE')])
+      assert.equal(isCheck(failureOf(error).check), false)
   })
 })
