@@ -9,7 +9,7 @@ import type { Member } from '../runtime/member.ts'
 type Tree = Member['state']['tree']
 
 const volatileWorkText =
-  'with the bootstrap option, jobs and queue items are kept in memory only. They survive rolling deploys, but are lost if all replicas stop at once. If they must survive that, use peers and storage instead'
+  'with the bootstrap option, jobs and queue items are kept in memory only. They survive rolling deploys, but are lost if all replicas stop at once. If they must survive that, add the archive option, or use peers and storage instead'
 
 /** Returns the warning for a write, or undefined if the write creates no job or queue item. */
 export function submittedWorkText(changes: readonly { type: string; path: string }[]): string | undefined {
