@@ -461,7 +461,7 @@ export class StepRunner {
     const isActive = this.#state !== 'stopping'
     if (isActive) this.#tasks.releaseDue()
     this.#startDue()
-    if (this.#state === 'finishing') {
+    if (this.#state === 'finishing' && this.#tasks.executing.size > 0) {
       const hasReturned = 'value' in (this.#settlement as Settlement)
       const reason = new DOMException('the job function has settled', 'AbortError')
       this.#abort(({ call }) => !call.isNested && (call.isAwaited || !hasReturned), reason)

@@ -417,9 +417,13 @@ describe('the backoff that a step requests', () => {
 
 describe('a failure that the job function rethrows after other steps', () => {
   test('names the call that retries it', async (ensemble) => {
-    const { result } = await start(ensemble, (_, run) =>
-      run.step('ship', decline, { attempts: 1 }).finally(() => run.step('notify', () => {})),
-    )
+    const { result } = await start(ensemble, async (_, run) => {
+      try {
+        await run.step('ship', decline, { attempts: 1 })
+      } finally {
+        await run.step('notify', () => {})
+      }
+    })
     await assert.rejects(result(), /only retry\(\{ step: "ship" \}\) runs it again/)
   })
 
