@@ -27,7 +27,7 @@ export interface RestorerContext {
 
 /** How long after a restore the new ensemble may take to start, before the join times out. */
 const startingMs = 30_000
-/** How many downloads extend the join timeout. Those of a damaged archive would otherwise extend it for ever. */
+/** How many downloads extend the join timeout. Those of a damaged archive would otherwise extend it forever. */
 const downloadsMax = 3
 const retryMs: BackoffRange = { first: 1000, max: 30_000 }
 
