@@ -84,6 +84,7 @@ const systems = {
 let system
 const delay = monitorEventLoopDelay({ resolution: resolutionMs })
 let done = 0
+let submittedTotal = 0
 /** Wakes throttled lanes when local jobs complete. A timer per lane would cost more than the jobs. */
 const room = {
   waiting: [],
@@ -102,7 +103,6 @@ let messageLatenciesMs = []
 serveCommands({
   async connect({ kind, settings }) {
     system = await systems[kind](settings)
-    delay.enable()
   },
 
   /** Starts a worker. With `holds`, its jobs never complete. */
@@ -125,9 +125,7 @@ serveCommands({
     return found
   },
 
-  /**
-   * Submits and runs jobs, in all processes at once. The returned count covers the jobs that this process completed.
-   */
+  /** Submits and runs jobs, in all processes at once. Some jobs are still unfinished when the call returns. */
   async useJobs({ name, outstanding, seconds, keepsResults }) {
     const before = done
     let submitted = 0
@@ -139,11 +137,15 @@ serveCommands({
     const sample = await inLanes(outstanding, seconds, async () => {
       while (submitted - (done - before) > aheadMax && !isOver) await room.next()
       submitted += 1
+      submittedTotal += 1
       await system.submit(name, { at: sharedClockMs() }, keepsResults)
     })
     starts = []
-    return { ...sample, count: done - before, latenciesMs: [] }
+    return { ...sample, latenciesMs: [] }
   },
+
+  /** The jobs that this process has submitted with `useJobs`, minus those that it has run. */
+  unfinished: () => submittedTotal - done,
 
   /** Starts a worker that returns each job's value as its result. */
   async echo({ name }) {
@@ -210,10 +212,11 @@ serveCommands({
     return latenciesMs
   },
 
-  /** The longest block of the event loop since the last call. */
+  /** The longest block of the event loop since the last call. Monitoring starts only now, because it costs CPU time. */
   longestBlock() {
     const ms = delay.max / 1e6 - resolutionMs
     delay.reset()
+    delay.enable()
     return Math.max(0, ms)
   },
 })

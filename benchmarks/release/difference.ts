@@ -1,6 +1,8 @@
 /** Estimates the difference between two costs from paired measurements over several process starts. */
 import { median } from '../statistics.ts'
 
+export type Pair<T = number> = readonly [now: T, before: T]
+
 export interface Difference {
   /** The median cost of the current build. `before` is that of the release. */
   readonly now: number
@@ -22,7 +24,7 @@ const widths = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26]
  * pattern and keeps it, so only separate starts are independent samples. Each start contributes its median ratio, which
  * discards noisy windows.
  */
-export function differenceOf(starts: readonly (readonly (readonly [now: number, before: number])[])[]): Difference {
+export function differenceOf(starts: readonly (readonly Pair[])[]): Difference {
   const ratios = starts.map((pairs) => median(pairs.map(([now, before]) => Math.log(now / before))))
   const center = mean(ratios)
   const free = ratios.length - 1

@@ -14,7 +14,8 @@ import type { Durability, Load } from '../contenders/contender.ts'
 import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { keys } from '../fleets.ts'
 import { cpuNanoseconds } from '../processes.ts'
-import { type Difference, differenceOf } from './difference.ts'
+import { type Difference, differenceOf, type Pair } from './difference.ts'
+import { compareImport, compareLightLoad, lightOperations } from './light.ts'
 
 const load = (operation: Load['operation'], more: Partial<Load> = {}): Load => ({
   ...{ operation, bytes: 1024, keys, outstanding: 960 },
@@ -54,40 +55,50 @@ async function costOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): 
 
 export async function runRelease(args: readonly string[]): Promise<boolean> {
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true })
-  const chosen = Object.entries(workloads).filter(
-    ([name]) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
-  )
-  if (chosen.length === 0) throw new Error(`no workload has this name: there are ${Object.keys(workloads).join(', ')}`)
+  const isChosen = (name: string): boolean =>
+    positionals.length === 0 || positionals.some((word) => name.includes(word))
+  const names = [...Object.keys(workloads), ...Object.keys(lightOperations), 'import']
+  if (!names.some(isChosen)) throw new Error(`no workload has this name: there are ${names.join(', ')}`)
+  const chosen = Object.entries(workloads).filter(([name]) => isChosen(name))
+  const light = Object.entries(lightOperations).filter(([name]) => isChosen(name))
   const [starts, windows, seconds, warmUp] = [values.starts, values.windows, values.seconds, values['warm-up']].map(
     Number,
   ) as [number, number, number, number]
   const root = fileURLToPath(new URL('../..', import.meta.url))
   execFileSync('npm', ['run', '--silent', 'build'], { cwd: root, stdio: 'inherit' })
-  const pairs = new Map<string, (readonly [now: number, before: number])[][]>()
+  const builds = [root, installed(values.release)] as const
+  const pairs = new Map<string, Pair[][]>()
+  const record = (name: string, found: Pair[]): void => void pairs.set(name, [...(pairs.get(name) ?? []), found])
   console.log(`CPU time per operation, and how it differs from ${values.release} (95 %)`)
   for (let start = 0; start < starts; start += 1) {
     for (const durability of new Set(chosen.map(([, [where]]) => where))) {
       const begin = (build: string): Promise<EmbeddedEnsemble> =>
         EmbeddedEnsemble.start(durability, 3, { build, store: 'file', execArgv })
       // Alternate the start order, because the first build may get better memory placement.
-      const both = start % 2 === 0 ? [root, installed(values.release)] : [installed(values.release), root]
+      const both = start % 2 === 0 ? builds : builds.toReversed()
       const started = [await begin(both[0] as string), await begin(both[1] as string)] as const
       const [now, before] = start % 2 === 0 ? started : [started[1], started[0]]
       for (const one of started) await one.prepare(keys, 1024)
       for (const [name, [where, given]] of chosen) {
         if (where !== durability) continue
         for (const one of started) await one.run(given, warmUp)
-        const found: (readonly [number, number])[] = []
+        const found: Pair[] = []
         for (let window = 0; window < windows; window += 1) {
           const first = window % 2 === 0 ? now : before
           const one = await costOf(first, given, seconds)
           const other = await costOf(first === now ? before : now, given, seconds)
           found.push(first === now ? [one, other] : [other, one])
         }
-        pairs.set(name, [...(pairs.get(name) ?? []), found])
+        record(name, found)
       }
       await Promise.all(started.map((one) => one.stop()))
     }
+    if (light.length > 0) {
+      const operations = light.map(([, operation]) => operation)
+      const found = await compareLightLoad(builds, operations, { seconds, windows, warmUpSeconds: warmUp })
+      for (const [index, [name]] of light.entries()) record(name, found[index] as Pair[])
+    }
+    if (isChosen('import')) record('import', compareImport(builds, windows))
     console.log(`after ${start + 1} of ${starts} starts`)
     for (const [name, found] of pairs) console.log(lineOf(name, differenceOf(found)))
   }

@@ -29,8 +29,14 @@ export class Tables {
     return format(this.#required(figure, contenders), figure)
   }
 
-  /** Renders a table. A contender that cannot run a workload gets a dash, but a row without any result is an error. */
+  /**
+   * Renders a table. A contender that cannot run a workload gets a dash. A row without any result is an error, and so
+   * are rows from different commits or machines.
+   */
   table(columns: Columns, rows: Readonly<Record<string, Figure>>): string {
+    const measured = Object.values(rows).flatMap(({ workload }) => this.#report[workload] ?? [])
+    const runs = new Set(measured.map(({ commit, machine }) => `${commit} on ${machine}`))
+    if (runs.size > 1) throw new Error(`a table mixes the results of ${[...runs].join(' and ')}: measure them together`)
     const lines = Object.entries(rows).map(([label, figure]) => {
       this.#required(figure, Object.values(columns).flat())
       const values = Object.values(columns).map((contenders) => this.#median(figure, contenders))

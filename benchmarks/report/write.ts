@@ -38,16 +38,10 @@ export function readResults(folder: string): Report {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Report) : {}
 }
 
-/**
- * Stores `fresh` in `folder`. Stored results of the same commit are kept, so an interrupted run can be completed. Results
- * of any other commit are deleted, so a report never mixes versions.
- */
+/** Stores `fresh` in `folder`, and keeps the stored results of the other workloads. */
 export function writeResults(folder: string, workloads: Readonly<Record<string, Workload>>, fresh: Report): void {
   mkdirSync(folder, { recursive: true })
-  const commit = Object.values(fresh)[0]?.commit
-  const merged: Record<string, Measured> = { ...fresh }
-  for (const [name, stored] of Object.entries(readResults(folder)))
-    if (stored.commit === commit) merged[name] ??= stored
+  const merged = { ...readResults(folder), ...fresh }
   const report = Object.fromEntries(
     Object.keys(workloads).flatMap((name) => (merged[name] === undefined ? [] : [[name, merged[name]]])),
   )
@@ -56,13 +50,13 @@ export function writeResults(folder: string, workloads: Readonly<Record<string, 
 }
 
 export function markdown(report: Report): string {
-  const sections = Object.entries(report).map(
-    ([name, { what, sampling, rows }]) =>
-      `## ${name}\n\n${what} Sampling: \`${flagsOf(sampling)}\`.\n\n${table(rows)}\n`,
-  )
-  const { at, machine, command } = Object.values(report)[0] as Measured
-  const origin = `Measured by \`${command}\` at ${at} UTC on ${machine}. Cells show the median and, in parentheses, the range.`
-  return `# Benchmark results\n\n${origin}\n\n${sections.join('\n')}`
+  const sections = Object.entries(report).map(([name, { what, sampling, rows, at, commit, machine }]) => {
+    const origin = `Measured at ${at} UTC, at commit ${commit}, on ${machine}.`
+    return `## ${name}\n\n${what} Sampling: \`${flagsOf(sampling)}\`. ${origin}\n\n${table(rows)}\n`
+  })
+  const introduction =
+    'Cells show the median and, in parentheses, the range. Compare only figures that were measured on the same machine.'
+  return `# Benchmark results\n\n${introduction}\n\n${sections.join('\n')}`
 }
 
 const flagsOf = ({ seconds, windows, runs, starts, warmUpSeconds }: Sampling): string =>

@@ -51,10 +51,8 @@ async function startFleet(
   return { name, servers, clients, redisServer }
 }
 
-const batching = { batchMs: 40 }
-
 /** Starts three members, which keep their logs in `folder`, or in memory without it. */
-async function startMembers(name: string, folder: string | undefined, adapterOptions = batching): Promise<Fleet> {
+async function startMembers(name: string, folder: string | undefined, adapterOptions = {}): Promise<Fleet> {
   const ports = await freePorts(serverCount)
   const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
   return startFleet(name, 'embedded', (index) => ({
@@ -118,11 +116,8 @@ async function measure({ seconds, windows, warmUpSeconds, smoke, progress }: Set
   if (!smoke)
     fleets.push(
       await startMembers('embedded-coord, three members on disk', folder),
-      await startFleet('embedded-coord, a shared member', 'embedded', () => ({
-        options: { share },
-        adapterOptions: batching,
-      })),
-      await startMembers('embedded-coord, three members in memory, batchMs 0', undefined, { batchMs: 0 }),
+      await startFleet('embedded-coord, a shared member', 'embedded', () => ({ options: { share } })),
+      await startMembers('embedded-coord, three members in memory, batchMs 40', undefined, { batchMs: 40 }),
       ...(await startRedis(folder)),
     )
   for (const fleet of fleets) {
@@ -155,6 +150,6 @@ async function measure({ seconds, windows, warmUpSeconds, smoke, progress }: Set
 }
 
 export const socketIo: Workload = {
-  what: 'Socket.IO broadcasts of 100 bytes to three servers with one client each, beside @socket.io/redis-adapter. Latency is from emit to a client, and includes the delay of batching.',
+  what: 'Socket.IO broadcasts of 100 bytes to three servers with one client each, beside @socket.io/redis-adapter. Latency is from emit to a client.',
   run: measure,
 }
