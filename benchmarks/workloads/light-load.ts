@@ -70,7 +70,8 @@ export async function measureLightLoad(
     for (const [index, kind] of kinds.entries())
       loads.push(await LightLoad.of(await kind(folders[index] as string, program)))
     for (const operation of operations) {
-      await Promise.all(loads.map((load) => load.warmUp(operation, warmUpSeconds)))
+      // The warm-ups add up, so an idle system is measured only after V8's garbage collections that follow a start.
+      for (const load of loads) await load.warmUp(operation, warmUpSeconds)
       const costs = new Map(loads.map((load): [LightLoad, number[]] => [load, []]))
       for (let window = 0; window < windows; window += 1)
         for (const load of window % 2 === 0 ? loads : loads.toReversed())
