@@ -34,6 +34,32 @@ export type StepOutcome =
   | { readonly value: Uint8Array | undefined; readonly operations: readonly MultiOperation[] | undefined }
   | { readonly error: unknown; readonly isFinal?: boolean }
 
+/**
+ * The argument of a step's function. `signal` is an own property, so that spreading the argument keeps it. All instances
+ * share its getter, because V8 would otherwise create a hidden class for every step.
+ */
+class StepArgument implements Step {
+  static readonly #signalProperty: PropertyDescriptor = {
+    enumerable: true,
+    get(this: StepArgument): AbortSignal {
+      return this.#getSignal()
+    },
+  }
+
+  readonly key: string
+  readonly write: Step['write']
+  retryInMs: number | undefined
+  declare readonly signal: AbortSignal
+  readonly #getSignal: () => AbortSignal
+
+  constructor(key: string, write: Step['write'], getSignal: () => AbortSignal) {
+    this.key = key
+    this.write = write
+    this.#getSignal = getSignal
+    Object.defineProperty(this, 'signal', StepArgument.#signalProperty)
+  }
+}
+
 export class StepExecution {
   /** Whether the function may have stopped early, so that its outcome says nothing about the step. */
   isInterrupted = false
@@ -78,15 +104,7 @@ export class StepExecution {
         operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
       }
     }
-    const getSignal = (): AbortSignal => this.#getSignal()
-    this.step = {
-      key: `${run.key}-${name}`,
-      retryInMs: undefined,
-      write,
-      get signal() {
-        return getSignal()
-      },
-    }
+    this.step = new StepArgument(`${run.key}-${name}`, write, () => this.#getSignal())
     let result: unknown
     try {
       result = await fn(this.step)

@@ -125,7 +125,7 @@ export class StepJournal {
 
   /** Adds an entry that this process has appended at the current position, which saves a read. */
   add(record: StepRecord, value: Uint8Array | undefined): void {
-    this.#take({ ...record, position: this.position, at: 0, value })
+    this.#take({ position: this.position, at: 0, value, ...record })
     this.position += 1
   }
 

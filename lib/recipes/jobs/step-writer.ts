@@ -113,7 +113,7 @@ export class StepWriter {
   /** Sends one entry. Every entry except a note is progress, and resets the job's failure count. */
   async #send({ record, value }: Unwritten, position: number): Promise<boolean> {
     const resets = (record.note === undefined && this.#host.run.failures > 0) || undefined
-    const isAccepted = await this.#write('record', withRecord({ ...record, resets }, value), position)
+    const isAccepted = await this.#write('record', withRecord(resets ? { resets, ...record } : record, value), position)
     if (isAccepted && resets && record.kind !== 'staged') this.#host.resetFailures()
     return isAccepted
   }
