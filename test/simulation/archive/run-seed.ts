@@ -5,7 +5,7 @@
  * - Every leader has every write that `durably` confirmed, and after a clean stop every acknowledged write.
  * - No leader has a write of the other environment.
  * - A step of a confirmed job always has the same key, and never runs again once the next step has started.
- * - Once the faults end, the replicas serve and finish every confirmed job.
+ * - Once the faults end, the replicas serve, finish every confirmed job, and confirm a new write.
  */
 import assert from 'node:assert/strict'
 import { CoordError } from '../../../lib/base/errors.ts'
@@ -63,8 +63,12 @@ class Run {
     this.#crashAll()
     await this.#recover()
     await this.#replicas.waitFor(() => [...this.#confirmedJobs].every((id) => this.#jobs.get(id)?.reached === 2))
+    const { coord } = this.#running[0] as Replica
+    await this.#replicas.until(coord.durably(() => this.#write(coord, '/last')))
+    this.#required.add('/last')
+    this.#crashAll()
+    await this.#recover()
     assert.deepEqual(this.#violations, [])
-    assert.ok(this.#required.size > 0, 'nothing was confirmed')
   }
 
   #faults(): Record<string, () => Promise<void>> {
