@@ -1,6 +1,6 @@
 /** Wraps the `Archive` port with timeouts, which also apply if the adapter ignores its signal. */
 import { onAbort } from '../../base/aborts.ts'
-import { unlessAborted } from '../../base/sleep.ts'
+import { sleep, unlessAborted } from '../../base/sleep.ts'
 import type { Archive } from '../../ports/archive.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { decodeHead, type Head, type Listing, parseListing } from './layout.ts'
@@ -15,11 +15,20 @@ export interface ArchiveSettings {
 const deleteMs = 10_000
 /** The timeout of a download or a listing. */
 export const readMs = 30_000
-/** A small upload times out sooner, so that one lost request does not delay the following segments for long. */
-const putMsOf = ({ length }: Uint8Array): number => 3000 + Math.ceil(length / 512)
+/** How long a small request may take before it counts as lost. */
+const smallRequestMs = 3000
+const putMsOf = ({ length }: Uint8Array): number => smallRequestMs + Math.ceil(length / 512)
+
+type StoreCall<T> = (limit: AbortSignal) => Promise<T>
+
+function requireObject(name: string, bytes: Uint8Array | undefined): Buffer {
+  if (bytes === undefined) throw new Error(`${name} is missing`)
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
 
 export class ArchiveStore {
   readonly description: string
+  isClosing = false
   readonly #port: Archive
   readonly #clock: Clock
 
@@ -34,17 +43,16 @@ export class ArchiveStore {
   }
 
   async get(name: string, signal: AbortSignal): Promise<Buffer> {
-    const bytes = await this.#call(readMs, signal, (limit) => this.#port.get(name, limit))
-    if (bytes === undefined) throw new Error(`${name} is missing`)
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    return requireObject(name, await this.#call(readMs, signal, (limit) => this.#port.get(name, limit)))
   }
 
   async getHead(name: string, signal: AbortSignal): Promise<Head> {
-    return decodeHead(name, await this.get(name, signal))
+    const bytes = await this.#callHedged(readMs, signal, (limit) => this.#port.get(name, limit))
+    return decodeHead(name, requireObject(name, bytes))
   }
 
   async list(signal: AbortSignal, timeoutMs: number = readMs): Promise<Listing> {
-    return parseListing(await this.#call(timeoutMs, signal, (limit) => this.#port.list(limit)))
+    return parseListing(await this.#callHedged(timeoutMs, signal, (limit) => this.#port.list(limit)))
   }
 
   /** Makes one call of each kind. The written object is never deleted, because other processes are reading it. */
@@ -59,7 +67,32 @@ export class ArchiveStore {
     return this.#call(deleteMs, signal, (limit) => this.#port.delete(name, limit))
   }
 
-  async #call<T>(ms: number, signal: AbortSignal, call: (limit: AbortSignal) => Promise<T>): Promise<T> {
+  /**
+   * While the member closes, repeats a read whose first request is pending, and takes the first result. A slow read
+   * needs its long timeout, but the last upload waits for these reads, and a lost request would outlast `close()`.
+   */
+  async #callHedged<T>(ms: number, signal: AbortSignal, call: StoreCall<T>): Promise<T> {
+    signal.throwIfAborted()
+    const race = new AbortController()
+    const release = onAbort(signal, () => race.abort(signal.reason))
+    const repeat = async (resolve: (result: T) => void): Promise<void> => {
+      while (!race.signal.aborted) {
+        await sleep(this.#clock, smallRequestMs, race.signal)
+        if (this.isClosing) this.#call(smallRequestMs, race.signal, call).then(resolve, () => {})
+      }
+    }
+    try {
+      return await new Promise<T>((resolve, reject) => {
+        this.#call(ms, race.signal, call).then(resolve, reject)
+        void repeat(resolve)
+      })
+    } finally {
+      race.abort()
+      release()
+    }
+  }
+
+  async #call<T>(ms: number, signal: AbortSignal, call: StoreCall<T>): Promise<T> {
     signal.throwIfAborted()
     const limit = new AbortController()
     const timer = this.#clock.setTimer(ms, () => limit.abort(new Error(`no response within ${ms} ms`)))

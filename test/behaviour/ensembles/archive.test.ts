@@ -162,6 +162,23 @@ describe('the archive', () => {
         await expectKept(replicas, replica)
       })
 
+    for (const lost of ['list', 'get'] as const)
+      it(`keeps the last writes if a ${lost} request was lost in an outage that has ended`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.join()
+        await confirm(replicas, replica, '/first')
+        let isLost = false
+        replicas.faultOf = (_, call) => {
+          isLost ||= call === lost
+          return call === 'put' || call === lost ? { failure: 'dropped' } : undefined
+        }
+        await replicas.until(replica.coord.create('/last', 1))
+        await replicas.waitFor(() => isLost)
+        heal(replicas)
+        await replicas.close(replica)
+        assert.ok(await has(replicas, await replicas.join(), '/last'))
+      })
+
     it('holds off a successor until a long upload has ended', async () => {
       await using replicas = new ArchivedReplicas()
       const old = await replicas.join()
