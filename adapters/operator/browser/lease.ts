@@ -39,8 +39,9 @@ export function leaseWarnings({ bootstrapLease, serving, at }: LeaseOverview): r
  */
 export function leaseAgeText({ bootstrapLease, role }: LeaseOverview): string | undefined {
   if (bootstrapLease === undefined) return undefined
-  const isFollowing = role === 'follower' || role === 'observer'
-  return isFollowing ? 'renewed by the leader' : `renewed ${duration(bootstrapLease.ageMs)} ago`
+  if (role === 'follower' || role === 'observer') return 'renewed by the leader'
+  const age = duration(bootstrapLease.ageMs)
+  return role === 'leader' ? `renewed ${age} ago` : `no renewal seen for ${age}`
 }
 
 export function archiveLagText({ bootstrapLease }: LeaseOverview): string | undefined {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import { type BootstrapLease, joinEnsemble } from 'embedded-coord'
+import { type BootstrapLease, type Coord, joinEnsemble } from 'embedded-coord'
 import { run } from '../../../adapters/cli/run.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
@@ -106,21 +106,30 @@ describe('a worker-thread member that uses a bootstrap lease', function () {
 })
 
 describe('the status command with a bootstrap lease', () => {
+  const statusOf = async ({ member }: Coord, ...flags: readonly string[]): Promise<string> => {
+    let printed = ''
+    const out = (text: unknown): void => {
+      printed += String(text)
+    }
+    await run(['status', ...flags], { COORD_PEERS: member.address }, { out, error: out })
+    return printed
+  }
+
+  it('shows no renewal and no version before the first ensemble starts', async () => {
+    const bootstrap = { ...memoryLease(closed), read: async () => undefined, replace: async () => false }
+    await using coord = await joinEnsemble({ listen, bootstrap, waitFor: 'start' })
+    const text = await statusOf(coord)
+    assert.match(text, /bootstrap lease \(a test lease\): no renewal seen for /)
+    assert.doesNotMatch(text, / 0\.1 /)
+  }).timeout(120_000)
+
   it('prints when the lease was last renewed and the ID of the previous ensemble', async () => {
     await using coord = await joinEnsemble({ listen, bootstrap: memoryLease(closed) })
     coord.member.on('warning', () => {})
-    const status = async (...flags: readonly string[]): Promise<string> => {
-      let printed = ''
-      const out = (text: unknown): void => {
-        printed += String(text)
-      }
-      await run(['status', ...flags], { COORD_PEERS: coord.member.address }, { out, error: out })
-      return printed
-    }
-    const text = await status()
+    const text = await statusOf(coord)
     assert.match(text, /bootstrap lease \(a test lease\): renewed .+ ago; the ensemble is replaced after 30/)
     assert.match(text, /this ensemble replaced the closed ensemble old and started empty/)
-    const { bootstrapLease } = JSON.parse(await status('--json'))
+    const { bootstrapLease } = JSON.parse(await statusOf(coord, '--json'))
     assert.deepEqual(bootstrapLease.predecessor, { ...predecessor, keptZxid: '0' })
   }).timeout(120_000)
 })

@@ -62,6 +62,7 @@ describe('the dashboard', () => {
   it('shows when the bootstrap lease was last renewed, but only on the leader', () => {
     assert.equal(leaseAgeText(leader), 'renewed 2 min ago')
     assert.equal(leaseAgeText({ ...leader, role: 'observer' }), 'renewed by the leader')
+    assert.equal(leaseAgeText({ ...leader, role: 'looking' }), 'no renewal seen for 2 min')
     assert.equal(leaseAgeText({ ...leader, bootstrapLease: undefined }), undefined)
   })
 
