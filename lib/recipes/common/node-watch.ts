@@ -5,7 +5,7 @@
 import type { WatchListener } from '../../api/call-options.ts'
 import { abortNow } from '../../base/aborts.ts'
 import { hasCode, hasEnded as isClientOver, type RecipeContext, type RecipeSession } from './context.ts'
-import { backOff } from './waiting.ts'
+import { backOff, follow } from './waiting.ts'
 
 /** One incarnation of a node. A node that is deleted and recreated has a different czxid. */
 export interface NodeIdentity {
@@ -91,12 +91,15 @@ export class SessionScope {
   readonly #session: RecipeSession
   readonly #ended = new AbortController()
   readonly #unsubscribe: () => void
+  readonly #unfollow: () => void
 
   /** Creates a scope that ends when `session` ends or `closing` aborts. */
   constructor(context: RecipeContext, session: RecipeSession, closing: AbortSignal) {
     this.#context = context
     this.#session = session
-    this.signal = AbortSignal.any([this.#ended.signal, closing])
+    this.signal = this.#ended.signal
+    // Node.js would keep a signal from `AbortSignal.any` alive until it aborts, and with it a crashed test member.
+    this.#unfollow = follow(closing, this.#ended)
     this.#unsubscribe = context.onState(() => this.#endIfOver())
     this.#endIfOver()
   }
@@ -112,6 +115,7 @@ export class SessionScope {
   /** Ends the scope. Idempotent. */
   end(): void {
     this.#unsubscribe()
+    this.#unfollow()
     abortNow(this.#ended)
   }
 

@@ -4,6 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Client } from '../../../lib/coord/client.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
+import { createTestEnsemble as createVirtualEnsemble } from '../../../lib/testing/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { until } from '../../integration/sockets/fixture.ts'
 import { warningsDuring } from '../../support/uncaught.ts'
@@ -44,6 +45,23 @@ describe('a short-lived namespace client, such as one per HTTP request', () => {
     assert.deepEqual(seen.sort(), ['COORD_CLOSED', 'closed'])
     await assert.rejects(idle.create('/node'), { code: 'COORD_CLOSED' })
     assert.equal(a.state, 'connected')
+  })
+})
+
+describe('a crashed member of a test ensemble', () => {
+  it('is garbage collected although its worker never closes', async () => {
+    const crash = async (): Promise<WeakRef<object>> => {
+      await using ensemble = await createVirtualEnsemble({ size: 1 })
+      const [a] = ensemble.coords
+      await ensemble.until(a.jobs('mails').work(() => {}))
+      ensemble.crash(a)
+      return new WeakRef(a)
+    }
+    const crashed = await crash()
+    await until('the member is collected', () => {
+      collect()
+      return crashed.deref() === undefined
+    })
   })
 })
 
