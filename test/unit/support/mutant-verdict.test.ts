@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { CoordError, InvariantError } from '../../../lib/base/errors.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { failureOf } from '../../simulation/core/failure.ts'
 import { Violation } from '../../simulation/core/invariants/invariant.ts'
 import { isCheck, isFailedCheck } from '../../simulation/mutants/verdict.ts'
@@ -20,8 +21,13 @@ describe('a test failure under a mutant', () => {
       assert.deepEqual(judge(error), [false, false, false])
   })
 
-  it('is no kill in a simulation if the code threw any other error', () => {
+  it('is no kill if the code threw any other error', () => {
     for (const error of [new Error('x'), new CoordError('COORD_NO_NODE')])
-      assert.equal(isCheck(failureOf(error).check), false)
+      assert.deepEqual(judge(error), [false, false, false])
+  })
+
+  it('is a kill if a call makes no progress in virtual time', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    await assert.rejects(ensemble.until(new Promise(() => {}), 100), isFailedCheck)
   })
 })
