@@ -7,13 +7,26 @@ import type { MultiReadResult } from '../../api/results.ts'
 import { CoordError } from '../../base/errors.ts'
 import { hasCode, ignoring, type NodeContent, type RecipeContext, type RecipeSession, type Stat } from './context.ts'
 import { below, nameOf, parentOf } from './paths.ts'
+import { untilAborted } from './waiting.ts'
 
 type Created = { readonly path: string; readonly stat: Stat }
+
+interface WaitingCreate {
+  readonly callNumber: number
+  readonly start: () => void
+}
+
+/** By session and parent: the sequential creates that wait while an earlier call creates that parent. */
+const waitingCreates = new WeakMap<RecipeSession, Map<string, WaitingCreate[]>>()
+let callCount = 0
 
 /**
  * Creates a node and any missing ancestors in one transaction. Ancestors are created as container nodes, which the
  * ensemble deletes some time after they become empty. The exception is the root of the client's namespace (chroot),
  * which is created as a persistent node because the application also uses it.
+ *
+ * A session's sequential nodes are numbered in the order of the calls, unless another session creates the parent
+ * between two of them.
  */
 export async function createIn(
   context: Pick<RecipeContext, 'root'>,
@@ -24,22 +37,54 @@ export async function createIn(
   options: Omit<CreateOptions, 'parents'>,
 ): Promise<Created> {
   const path = below(parent, name)
-  for (;;) {
-    const created = await session.createWithStat(path, data, options).catch(ignoring('COORD_NO_NODE'))
-    if (created !== undefined) return created
-    const { signal, ...kind } = options
-    const creations = (await missingParents(session, parent, signal)).map((missing) => {
-      const mode = missing.length > context.root.length ? 'container' : 'persistent'
-      return { type: 'create', path: missing, mode } as const
+  const callNumber = ++callCount
+  const create = (): Promise<Created | undefined> =>
+    session.createWithStat(path, data, options).catch(ignoring('COORD_NO_NODE'))
+  const createWithParents = async (): Promise<Created> =>
+    (await tryWithParents(context, session, path, parent, data, options)) ?? createUnordered()
+  const createUnordered = async (): Promise<Created> => (await create()) ?? createWithParents()
+  if (options.mode?.includes('sequential') !== true) return (await create()) ?? createWithParents()
+
+  const created = waitingCreates.get(session)?.has(parent) === true ? undefined : await create()
+  if (created !== undefined) return created
+  const byParent = waitingCreates.get(session) ?? new Map<string, WaitingCreate[]>()
+  const others = byParent.get(parent)
+  if (others !== undefined) {
+    const turn = new Promise<Created>((resolve) => {
+      others.push({ callNumber, start: () => resolve(createUnordered()) })
     })
-    try {
-      const all = await session.multi([...creations, { type: 'create', path, data, ...kind }], { signal })
-      return all.at(-1) as Created
-    } catch (error) {
-      const isParentError = error instanceof CoordError && error.index !== creations.length
-      // Retry if another process has concurrently created or deleted an ancestor.
-      if (!(isParentError && hasCode(error, 'COORD_NODE_EXISTS')) && !hasCode(error, 'COORD_NO_NODE')) throw error
-    }
+    return untilAborted(turn, options.signal)
+  }
+  const waiting: WaitingCreate[] = []
+  waitingCreates.set(session, byParent.set(parent, waiting))
+  try {
+    return await createWithParents()
+  } finally {
+    byParent.delete(parent)
+    for (const { start } of waiting.sort((a, b) => a.callNumber - b.callNumber)) start()
+  }
+}
+
+/** Resolves with undefined if another process has concurrently created or deleted an ancestor. */
+async function tryWithParents(
+  context: Pick<RecipeContext, 'root'>,
+  session: RecipeSession,
+  path: string,
+  parent: string,
+  data: Uint8Array | undefined,
+  { signal, ...kind }: Omit<CreateOptions, 'parents'>,
+): Promise<Created | undefined> {
+  const creations = (await missingParents(session, parent, signal)).map((missing) => {
+    const mode = missing.length > context.root.length ? 'container' : 'persistent'
+    return { type: 'create', path: missing, mode } as const
+  })
+  try {
+    const all = await session.multi([...creations, { type: 'create', path, data, ...kind }], { signal })
+    return all.at(-1) as Created
+  } catch (error) {
+    const isParentError = error instanceof CoordError && error.index !== creations.length
+    if ((isParentError && hasCode(error, 'COORD_NODE_EXISTS')) || hasCode(error, 'COORD_NO_NODE')) return undefined
+    throw error
   }
 }
 

@@ -77,3 +77,28 @@ describe('container node cleanup', () => {
     )
   })
 })
+
+describe("one client's concurrent calls on a path that does not exist yet", () => {
+  const order = Array.from({ length: 12 }, (_, index) => index)
+  const calls = {
+    lock: (coord: Client<Uint8Array>, index: number, seen: unknown[]) => coord.withLock('/a/b', () => seen.push(index)),
+    queue: async (coord: Client<Uint8Array>, index: number, seen: unknown[]) => {
+      await coord.queue('/a/b').put(Uint8Array.of(index))
+      if (seen.push(undefined) < order.length) return
+      for (const at of order) seen[at] = (await coord.queue('/a/b').take()).value[0]
+    },
+  }
+  for (const [name, call] of Object.entries(calls))
+    it(`keep their order: ${name}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 5, max: 5 } })
+      const coord = ensemble.coords.find(({ member }) => member.role !== 'leader') as Client<Uint8Array>
+      const seen: unknown[] = []
+      const started: Promise<unknown>[] = []
+      for (const index of order) {
+        started.push(call(coord, index, seen))
+        await ensemble.advance(4)
+      }
+      await ensemble.until(Promise.all(started))
+      assert.deepEqual(seen, order)
+    })
+})
