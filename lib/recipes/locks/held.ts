@@ -24,6 +24,7 @@ import { hasEnded, type RecipeContext, type RecipeSession, sessionEndedError } f
 import { type ReleaseRequest, requestIn } from '../common/holder-data.ts'
 import { followNode, type NodeEvents } from '../common/node-watch.ts'
 import { untilAborted } from '../common/waiting.ts'
+import { pendingCleanups } from './cleanups.ts'
 import type { WaiterNode } from './wait-queue.ts'
 
 /** Ownership of a lock, lease or leadership term, which can be lost at any moment. */
@@ -333,8 +334,10 @@ export async function confirmAcquired<L extends Lock>(
   take: () => Promise<L | undefined>,
   signal: AbortSignal | undefined,
 ): Promise<L | undefined> {
+  const cleanups = context.session && pendingCleanups(context.session)
   for (;;) {
-    const held = await take()
+    // The only obstacle may be the node of a call that this client has just aborted.
+    const held = (await take()) ?? (cleanups && (await untilAborted(cleanups, signal).then(take)))
     if (held === undefined || (await held.confirm(signal))) return held
     held.assertSession()
     // Closing the client releases all locks immediately, so retrying is pointless.

@@ -23,6 +23,7 @@ import { childCount, createIn, ensureParent } from '../common/parents.ts'
 import { below, nameOf } from '../common/paths.ts'
 import { Shared } from '../common/shared.ts'
 import { backOff, throwIfAborted } from '../common/waiting.ts'
+import { trackCleanup } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
 import { type WaiterId, WaitQueueOrder } from './wait-queue-order.ts'
 
@@ -243,7 +244,7 @@ export async function createWaiter(
   } catch (error) {
     // Delete the waiter node in case it was created despite the error, or the request is still in flight. An orphaned
     // node would block all later waiters indefinitely.
-    void deleteByPrefix(context, session, queuePath, id)
+    trackCleanup(session, deleteByPrefix(context, session, queuePath, id))
     throw error
   }
 }

@@ -63,3 +63,23 @@ describe('an acquisition that is aborted at any point', () => {
       assert.ok(ms > 10, `${ms} ms`)
     })
 })
+
+describe('an attempt right after an aborted acquisition', () => {
+  for (const [aborted, attempt] of [
+    ['lock', 'tryLock'],
+    ['semaphore.acquire', 'semaphore.tryAcquire'],
+    ['semaphore.tryAcquire', 'semaphore.tryAcquire'],
+  ] as const)
+    it(`finds the lock free: ${attempt} after ${aborted}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 5, max: 5 } })
+      const coord = ensemble.coords.find(({ member }) => member.role !== 'leader') as Coord
+      for (let ms = 0; ms < 120; ms += 8) {
+        const [path, abort] = [`/at-${ms}`, new AbortController()]
+        const taking = takes[aborted]?.(coord, path, abort.signal).catch(() => undefined)
+        await ensemble.advance(ms)
+        abort.abort()
+        const held = taking?.then((lock) => lock ?? takes[attempt]?.(coord, path, new AbortController().signal))
+        assert.ok((await ensemble.until(Promise.resolve(held)))?.held, `aborted after ${ms} ms`)
+      }
+    })
+})

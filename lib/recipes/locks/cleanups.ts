@@ -1,0 +1,14 @@
+/** Tracks the background deletion of waiter nodes whose create was aborted or had an unknown outcome. */
+import type { RecipeSession } from '../common/context.ts'
+
+const cleanups = new WeakMap<RecipeSession, Promise<unknown>>()
+
+export function trackCleanup(session: RecipeSession, cleanup: Promise<void>): void {
+  const all: Promise<unknown> = Promise.all([cleanups.get(session), cleanup]).then(
+    () => cleanups.get(session) === all && cleanups.delete(session),
+  )
+  cleanups.set(session, all)
+}
+
+/** Returns a promise for the end of the session's current cleanups, or undefined if there are none. */
+export const pendingCleanups = (session: RecipeSession): Promise<unknown> | undefined => cleanups.get(session)
