@@ -138,8 +138,11 @@ class Run {
       'a job that crashes its process': async () => {
         const jobs = leader.coord.jobs('poison')
         this.#poisonRuns = 0
+        let isSettled = false
         const submit = leader.coord.durably(() => jobs.submit(1, { delayMs: 1000 }))
-        if ((await replicas.until(submit.catch(ignore))) === undefined) return
+        void submit.catch(ignore).then(() => (isSettled = true))
+        // If an upload is slow, the job crashes its submitter before `durably` has settled.
+        await replicas.waitFor(() => isSettled || this.#poisonRuns > 0)
         for (let runs = -1; runs !== this.#poisonRuns; ) {
           runs = this.#poisonRuns
           assert.ok(runs <= 4, 'a job with two attempts keeps crashing the replicas')
