@@ -12,20 +12,15 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { commandLineOf } from './support/command-line.ts'
 
-interface Group {
-  /** How many files run at a time. */
-  readonly jobs: number
-  readonly timeoutMs: number
-}
-
-const groups: Readonly<Record<string, Group>> = {
-  unit: { jobs: 3, timeoutMs: 300_000 },
-  behaviour: { jobs: 3, timeoutMs: 300_000 },
-  repo: { jobs: 3, timeoutMs: 300_000 },
-  simulation: { jobs: 2, timeoutMs: 600_000 },
-  integration: { jobs: 2, timeoutMs: 600_000 },
-  interop: { jobs: 1, timeoutMs: 600_000 },
-  package: { jobs: 1, timeoutMs: 900_000 },
+/** How many files of each group run at a time. */
+const groups: Readonly<Record<string, number>> = {
+  unit: 3,
+  behaviour: 3,
+  repo: 3,
+  simulation: 2,
+  integration: 2,
+  interop: 1,
+  package: 1,
 }
 
 /** The tests that take their ensemble from behaviour/modes/mode.ts. */
@@ -44,7 +39,7 @@ function fail(message: string): never {
   process.exit(2)
 }
 
-const chosen = values.group.map(
+const jobLimits = values.group.map(
   (name) => groups[name] ?? fail(`unknown test group ${name}: use ${Object.keys(groups).join(', ')}`),
 )
 const hasMode = process.env['MEMBER'] !== undefined
@@ -61,10 +56,9 @@ for (const filter of [...filters, ...values.skip])
 
 const matches = (file: string, parts: readonly string[]): boolean => parts.some((part) => file.includes(part))
 const files = all.filter((file) => (filters.length === 0 || matches(file, filters)) && !matches(file, values.skip))
-const jobs = Math.min(files.length, ...chosen.map((group) => group.jobs))
+const jobs = Math.min(files.length, ...jobLimits)
 const mocha = [
   'node_modules/mocha/bin/mocha.js',
-  `--timeout=${Math.max(...chosen.map((group) => group.timeoutMs))}`,
   `--reporter=${values.reporter}`,
   ...(jobs > 1 ? ['--parallel', `--jobs=${jobs}`] : []),
   ...(hasMode ? ['--require=test/behaviour/modes/exceptions.ts'] : []),

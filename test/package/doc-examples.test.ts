@@ -33,9 +33,7 @@ const examples = pages.flatMap((page): Example[] =>
   })),
 )
 
-describe('the documentation', function () {
-  // Most examples take well under a second, but a busy machine can need much longer.
-  this.timeout(300_000)
+describe('the documentation', () => {
   /** The folder in which the TypeScript examples are compiled. */
   let folder = ''
   let bundle: Bundle

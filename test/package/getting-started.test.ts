@@ -31,8 +31,7 @@ function includesLines(output: string, documented: string): boolean {
   })
 }
 
-describe('the tutorial in docs/getting-started.md', function () {
-  this.timeout(300_000)
+describe('the tutorial in docs/getting-started.md', () => {
   let empty: EmptyFolder
   let folder = ''
   let page = ''

@@ -116,8 +116,7 @@ describe('the public API compatibility report', () => {
   const reportOf = (edits: readonly Edit[]): string => reports.get(edits) ?? assert.fail('no report was generated')
 
   // Every variant is an entry point of one package, in a file of its own, so the compiler runs only once.
-  before(function () {
-    this.timeout(300_000)
+  before(() => {
     const variants = [
       unchanged,
       ...breakingCases.map(({ edits }) => edits),

@@ -74,7 +74,7 @@ describe('the archive', () => {
     await replicas.advance(61_000)
     assert.ok(replicas.names.every((name) => name.includes(`/${next.coord.member.clusterId}/`)))
     assert.equal(replicas.names.filter((name) => name.includes('.head.')).length, 2)
-  }).timeout(60_000)
+  })
 
   it('writes a snapshot only after 1,024 small uploads', async () => {
     await using replicas = new ArchivedReplicas()
@@ -90,7 +90,7 @@ describe('the archive', () => {
     assert.equal(heads.size, 1)
     await writeUntil(1050)
     assert.equal(heads.size, 2)
-  }).timeout(60_000)
+  })
 
   it('restores the objects and the lease record of format 1', async () => {
     const file = new URL('archive-format-1.json', import.meta.url)
@@ -364,7 +364,7 @@ describe('the archive', () => {
         isDone &&= replica.machine.isUp
       }
       assert.ok(replicas.names.filter((name) => name.includes('.part.')).length <= 2)
-    }).timeout(60_000)
+    })
 
     for (const effect of ['step', 'child'])
       it(`do not time out while a ${effect} waits for the archive`, async () => {

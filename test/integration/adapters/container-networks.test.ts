@@ -38,8 +38,7 @@ describe('the advertised address of a wildcard listener', () => {
   })
 })
 
-describe('server certificates', function () {
-  this.timeout(60_000)
+describe('server certificates', () => {
   const folder = folderFor('all')
   const read = (name: string): string => readFileSync(folder.at(name), 'utf8')
   const tlsOf = (name: string) => ({ key: read(`${name}.key`), cert: read(`${name}.crt`), ca: read('root.crt') })

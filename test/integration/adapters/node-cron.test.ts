@@ -46,7 +46,7 @@ describe('the node-cron adapter', () => {
     for (const task of tasks) await task.destroy()
     const times = ran.map((line) => line.split(' ')[0])
     assert.equal(new Set(times).size, times.length, ran.join())
-  }).timeout(300_000)
+  })
 
   it('all processes skip a run that none of them can claim', async () => {
     const coord = await joinEnsemble()
@@ -178,7 +178,7 @@ describe("node-cron's syntax and behaviour, compared with coord.schedule", () =>
     for (const schedule of schedules) schedule.on('missed', () => {})
     await ensemble.advance(20_000)
     assert.equal(most, 1)
-  }).timeout(300_000)
+  })
 
   it('runs that were due while no process was running are lost', async () => {
     const [theirs] = nextTimes('0 3 * * *', '2026-01-01T03:10Z')

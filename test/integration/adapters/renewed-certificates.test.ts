@@ -40,9 +40,7 @@ async function listening(
   await run(address, warnings)
 }
 
-describe('the tls option as a function', function () {
-  this.timeout(300_000)
-
+describe('the tls option as a function', () => {
   it('renews certificates on a listening port and keeps rejecting untrusted clients', async () => {
     let given = firstTls
     await listening({ tls: () => given }, async (address, warnings) => {

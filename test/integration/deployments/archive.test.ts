@@ -35,8 +35,7 @@ export default {
   },
 }`
 
-describe('a member with an archive', function () {
-  this.timeout(120_000)
+describe('a member with an archive', () => {
   const folder = folderFor('each')
   let thread: URL
 

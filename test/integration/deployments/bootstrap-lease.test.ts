@@ -46,11 +46,10 @@ describe('a replica with the advertise option', () => {
       warnings.join(),
       new RegExp(`cannot reach itself at its advertised address ws://127.0.0.1:${wrongPort}/`),
     )
-  }).timeout(120_000)
+  })
 })
 
-describe('a worker-thread member that uses a bootstrap lease', function () {
-  this.timeout(120_000)
+describe('a worker-thread member that uses a bootstrap lease', () => {
   const folder = folderFor('all')
 
   function moduleWith(replaceAfterMs: number): URL {
@@ -121,7 +120,7 @@ describe('the status command with a bootstrap lease', () => {
     const text = await statusOf(coord)
     assert.match(text, /bootstrap lease \(a test lease\): no renewal seen for /)
     assert.doesNotMatch(text, / 0\.1 /)
-  }).timeout(120_000)
+  })
 
   it('prints when the lease was last renewed and the ID of the previous ensemble', async () => {
     await using coord = await joinEnsemble({ listen, bootstrap: memoryLease(closed) })
@@ -131,5 +130,5 @@ describe('the status command with a bootstrap lease', () => {
     assert.match(text, /this ensemble replaced the closed ensemble old and started empty/)
     const { bootstrapLease } = JSON.parse(await statusOf(coord, '--json'))
     assert.deepEqual(bootstrapLease.predecessor, { ...predecessor, keptZxid: '0' })
-  }).timeout(120_000)
+  })
 })

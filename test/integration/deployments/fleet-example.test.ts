@@ -4,10 +4,7 @@ import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { outputOf } from '../../support/children.ts'
 
-describe('examples/fleet', function () {
-  // The example normally takes six seconds, but a busy machine may need much longer.
-  this.timeout(180_000)
-
+describe('examples/fleet', () => {
   it('prints every step and exits with code 0', async () => {
     const runner = run()
     const output = outputOf(runner)

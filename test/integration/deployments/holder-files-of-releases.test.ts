@@ -34,5 +34,5 @@ describe('a lock holder record written by the previous release', () => {
       const second = await coord.tryLock('/x')
       assert.deepEqual({ first: lock.held, second: second !== undefined }, { first: keepsLock, second: !keepsLock })
       await client.close()
-    }).timeout(120_000)
+    })
 })

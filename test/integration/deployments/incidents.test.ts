@@ -37,8 +37,7 @@ describe('incident diagnosis', () => {
   let pages: readonly string[]
   let browser: Chromium
 
-  before(async function () {
-    this.timeout(300_000)
+  before(async () => {
     assert.ok(hasChromium(), 'this needs the Debian package chromium, or the program that CHROMIUM names')
     browser = await Chromium.start()
     orders = new Orders(program, await freePorts(4), 'ignore')
@@ -162,5 +161,5 @@ describe('incident diagnosis', () => {
       const page = await browser.open(`${pages[pageOf - 1]}#${address}`)
       await untilMatches(shown, () => page.text('main'))
       await ends?.()
-    }).timeout(120_000)
+    })
 })

@@ -58,7 +58,7 @@ it('stored jobs survive a rolling upgrade: no job is lost or runs twice concurre
   for (let count = 0; count < 20; count += 1) await submit(last)
   for (const job of submitted.slice(before)) assert.equal(await job.result(), 'current')
   await Promise.all(coords.map((coord) => coord.close()))
-}).timeout(120_000)
+})
 
 it('no job is lost or runs twice concurrently when a 0.2.0-alpha.2 client becomes the job dispatcher and then disconnects', async () => {
   const earlier = await releasedWithClients('0.2.0-alpha.2')
@@ -89,4 +89,4 @@ it('no job is lost or runs twice concurrently when a 0.2.0-alpha.2 client become
   await client.close()
   await submitSome()
   assert.equal(by.size, count)
-}).timeout(300_000)
+})

@@ -8,8 +8,7 @@ import { folderFor } from '../../support/temp-folder.ts'
 const json = { valueEncoding: 'json' } as const
 const ttlMs = 3_600_000
 
-describe('the key-value store', function () {
-  this.timeout(120_000)
+describe('the key-value store', () => {
   const folder = folderFor('each')
 
   it('preserves values and TTLs across a restart and a snapshot restore', async () => {

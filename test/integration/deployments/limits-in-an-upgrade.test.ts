@@ -25,7 +25,7 @@ it('a rate limit keeps its count through a rolling upgrade', async () => {
   } finally {
     await Promise.all(coords.map((coord) => coord.close()))
   }
-}).timeout(120_000)
+})
 
 it('a 0.2.0-alpha.2 client and a member running the current release share the same rate limit', async () => {
   const legacy = await releasedWithClients('0.2.0-alpha.2')
@@ -37,4 +37,4 @@ it('a 0.2.0-alpha.2 client and a member running the current release share the sa
   await client.sync()
   granted.push(await take(client))
   assert.deepEqual(granted, [true, true, true, true, true, true, false, false])
-}).timeout(300_000)
+})

@@ -11,8 +11,7 @@ import { retryAfterStall } from '../../support/stalls.ts'
 import { until } from '../../support/until.ts'
 import { has, LockTests, ownSleep, pidOf, processesWith } from '../adapters/cli/locked.ts'
 
-describe('embedded-coord lock', function () {
-  this.timeout(300_000)
+describe('embedded-coord lock', () => {
   let tests: LockTests
   let count = 0
   /** The lock path, which is different for each test. */
@@ -309,9 +308,7 @@ describe('embedded-coord lock', function () {
     assert.equal(tests.read('ended'), '\n')
   })
 
-  describe('embedded-coord lock with stopped, killed or hung processes', function () {
-    this.timeout(600_000)
-
+  describe('embedded-coord lock with stopped, killed or hung processes', () => {
     it('keeps the lock while the command is suspended with Ctrl-Z for longer than the session timeout', () =>
       retryAfterStall(250, async (scale) => {
         const [ticksFile, endFile] = [`ticks-${scale}`, `end-${scale}`]

@@ -2,10 +2,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { ended } from '../../repo/docs/together.ts'
 
-describe('examples/log-collection', function () {
-  // The example normally takes ten seconds, but a busy machine may need much longer.
-  this.timeout(240_000)
-
+describe('examples/log-collection', () => {
   it('prints every step and exits with code 0', async () => {
     const runner = spawn(process.execPath, ['--import', 'tsx', 'examples/log-collection/run.ts'])
     const { code, output } = await ended(runner)

@@ -52,9 +52,7 @@ async function line(child: ChildProcess): Promise<string> {
   return String(text).trim()
 }
 
-describe('a member in a worker thread', function () {
-  this.timeout(180_000)
-
+describe('a member in a worker thread', () => {
   it('stays leader, commits writes and keeps locks held while the main thread is blocked', async () => {
     const ports = await freePorts(3)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)

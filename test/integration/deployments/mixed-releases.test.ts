@@ -45,7 +45,7 @@ it('members running the previous and current releases interoperate, regardless o
       await exchange(leader.namespace(`/${name}`), other.namespace(`/${name}`))
     }
   }
-}).timeout(timeoutMs)
+})
 
 for (const [clientsOf, membersOf] of [
   // Release 0.1.0 had no remote clients.
@@ -63,7 +63,7 @@ for (const [clientsOf, membersOf] of [
       await exchange(coord.namespace('/a'), client.namespace('/a'))
       await exchange(client.namespace('/b'), coord.namespace('/b'))
     }
-  }).timeout(timeoutMs)
+  })
 
 describe('compatibility between releases', () => {
   const runEarlier: Command = (words, environment) => runReleased(lastRelease, words, environment)
@@ -101,7 +101,7 @@ describe('compatibility between releases', () => {
       assert.equal((await third.getData('/written-19')).data, 19)
       for (const command of [runCurrent, runEarlier])
         assert.match((await command(['who', '--share', options.share], {})).out, /\/locks\/kept/)
-    }).timeout(timeoutMs)
+    })
   }
 })
 
@@ -128,7 +128,7 @@ for (const [commandsOf, membersOf] of [
     await ask('free', '/locks/ledger')
     assert.equal(lock.held, false)
     await ask('lock', '/locks/ledger', '--', process.execPath, '-e', '0')
-  }).timeout(timeoutMs)
+  })
 
 it('50,000 stored jobs complete during a rolling upgrade, and no job runs twice concurrently', async () => {
   const count = 50_000
@@ -186,4 +186,4 @@ it('50,000 stored jobs complete during a rolling upgrade, and no job runs twice 
     allowed = Number.POSITIVE_INFINITY
     await Promise.all(coords.map((coord) => coord.close()))
   }
-}).timeout(5 * timeoutMs)
+})

@@ -15,8 +15,7 @@ const app = await built('test/integration/deployments/operated-app.ts')
 describe('the operator CLI during an on-call investigation', () => {
   let orders: Orders
 
-  before(async function () {
-    this.timeout(300_000)
+  before(async () => {
     orders = new Orders([app], await freePorts(3))
     await Promise.all([1, 2, 3].map((number) => orders.start(number)))
   })
@@ -48,7 +47,7 @@ describe('the operator CLI during an on-call investigation', () => {
     assert.equal((await cli('can-stop', 'orders-2')).code, 0)
     // How is a stuck lock freed?
     assert.match((await cli('free', '/locks/ledger')).out, /orders-1 .* has released it/)
-  }).timeout(300_000)
+  })
 
   it('reports a hung member as unreachable and explains why it lost its lock', async () => {
     await ask(orders.process(1), 'lock')
@@ -69,7 +68,7 @@ describe('the operator CLI during an on-call investigation', () => {
       /by operator .* \(pid \d+\), through orders-[23], session 0x/,
     )
     assert.match((await cli('verify', await saved())).out, /^valid: /)
-  }).timeout(300_000)
+  })
 
   it('reports the missing member and shows the last known state after the quorum is lost', async () => {
     orders.process(2).kill('SIGKILL')
@@ -81,5 +80,5 @@ describe('the operator CLI during an on-call investigation', () => {
     for (const command of ['ls', 'who', 'sessions', 'jobs', 'queues'])
       assert.match((await cli(command)).error, /showing its last known state from \d.* ago, at 20/, command)
     assert.equal((await cli('set', '/config', '3')).code, 2)
-  }).timeout(300_000)
+  })
 })

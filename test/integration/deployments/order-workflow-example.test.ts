@@ -20,5 +20,5 @@ describe('the order workflow example', () => {
         ...steps,
       ],
     )
-  }).timeout(180_000)
+  })
 })

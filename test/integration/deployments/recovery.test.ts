@@ -67,7 +67,7 @@ describe('the documented recovery procedure', () => {
     await host.restore(trusted)
     assert.match((await host.cli('get', '/config')).text, /new/)
     assert.equal((await host.cli('get', '/wrong')).code, 3)
-  }).timeout(300_000)
+  })
 
   for (const isDurable of [false, true]) {
     const what = isDurable ? 'loses its disks' : 'of in-memory members restarts'
@@ -82,7 +82,7 @@ describe('the documented recovery procedure', () => {
       assert.equal(saved.code, 0, saved.text)
       await host.restore(file)
       assert.match((await host.cli('get', '/config')).text, /old/)
-    }).timeout(300_000)
+    })
   }
 
   it('automatically restores a member as a voter after its disk is replaced', async () => {
@@ -96,5 +96,5 @@ describe('the documented recovery procedure', () => {
     assert.ok(isQuorum)
     await host.kill(3)
     await host.until(/old/, 'get', '/config')
-  }).timeout(300_000)
+  })
 })

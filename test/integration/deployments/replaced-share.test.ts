@@ -116,8 +116,7 @@ describe('a shared member whose directory is replaced while a lock is held', () 
     if (process.platform !== 'linux') this.skip()
   })
 
-  it('keeps the lock exclusive if a deploy points the directory’s symbolic link to another directory and back', async function () {
-    this.timeout(120_000)
+  it('keeps the lock exclusive if a deploy points the directory’s symbolic link to another directory and back', async () => {
     using top = new TempFolder()
     await using shared = new Shared(top)
     const link = join(shared.top, 'current')
@@ -144,7 +143,6 @@ describe('a shared member whose directory is replaced while a lock is held', () 
   for (const { title, alias = false, before = [], replace } of situations) {
     it(title, async function () {
       if (before.length > 0 && spawnSync('unshare', ['-m', '-n', 'true']).status !== 0) this.skip()
-      this.timeout(120_000)
       using top = new TempFolder()
       await using shared = new Shared(top)
       await (await joinEnsemble({ share: shared.share })).close()

@@ -62,9 +62,7 @@ class Load {
   }
 }
 
-describe('a rolling restart of three web applications under load', function () {
-  this.timeout(120_000)
-
+describe('a rolling restart of three web applications under load', () => {
   for (const order of ['server-first', 'coord-first']) {
     it(`loses no requests when the shutdown order is "${order.replace('-', ' ')}"`, async () => {
       const ports = await freePorts(3)

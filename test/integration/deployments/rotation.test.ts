@@ -77,9 +77,7 @@ function shownAt(port: number): Promise<string> {
   })
 }
 
-describe('credential rotation in three processes under load', function () {
-  this.timeout(600_000)
-
+describe('credential rotation in three processes under load', () => {
   it('rotates the secret and the certificates without rejecting a connection or losing a write', async () => {
     using folder = new TempFolder()
     await using processes = new Children()

@@ -74,9 +74,7 @@ class Lines {
   }
 }
 
-describe('a member shared by eight worker processes', function () {
-  this.timeout(600_000)
-
+describe('a member shared by eight worker processes', () => {
   it(`preserves acknowledged writes and mutual exclusion when the host process is killed ${kills} times`, async () => {
     await withstand(kills, {}, (share) => joinEnsemble({ share, valueEncoding: 'json' }))
   })
@@ -162,8 +160,7 @@ describe('a member shared by eight worker processes', function () {
   }
 })
 
-describe('a member shared between processes, under process and disk failures', function () {
-  this.timeout(120_000)
+describe('a member shared between processes, under process and disk failures', () => {
   afterEach(killStarted)
   const folder = folderFor('each')
   let share = ''

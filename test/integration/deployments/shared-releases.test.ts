@@ -27,7 +27,7 @@ describe('joinEnsemble with the share option', () => {
       })
       await host.create('/written', 1)
       assert.ok(lock.held)
-    }).timeout(300_000)
+    })
 
   it('opens a store written by 0.2.0-alpha.2, after which 0.2.0-alpha.2 processes can no longer join', async () => {
     const before = await legacy.joinEnsemble(options)
@@ -46,5 +46,5 @@ describe('joinEnsemble with the share option', () => {
     await current.close()
     // Without a host, the store itself rejects the old release.
     await assert.rejects(legacy.joinEnsemble(options), { code: 'COORD_PROTOCOL', message: /deploy a newer version/ })
-  }).timeout(300_000)
+  })
 })

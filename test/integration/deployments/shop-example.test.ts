@@ -8,9 +8,7 @@ import { until } from '../../support/until.ts'
 
 const limitMs = 240_000
 
-describe('examples/shop', function () {
-  this.timeout(300_000)
-
+describe('examples/shop', () => {
   before(function () {
     if (process.platform !== 'linux') this.skip()
   })

@@ -42,5 +42,5 @@ describe('a workflow on a member of release 0.3.0', () => {
     assert.equal(await job.result(), 'renewed')
     assert.deepEqual(executed, ['ship', 'ship', 'ship', 'true,no_courier,0,1,2,3,4,5'])
     assert.equal(client.recipeContext().session.level, featureLevels['0.3.0'])
-  }).timeout(120_000)
+  })
 })

@@ -33,5 +33,5 @@ describe('compatibility of job steps with release 0.2.0', () => {
     await order.cancel()
     await until('the history is deleted', async () => !(await coord.exists('/jobs/orders/steps'))?.numChildren)
     assert.deepEqual([seen, charges], [['plain'], 1])
-  }).timeout(120_000)
+  })
 })

@@ -72,8 +72,6 @@ for (const release of releases) {
     for (const kind of release === '0.1.0' ? ['file', 'level'] : ['file', 'level', 'share'])
       it(`is intact and usable after the ${kind} store is opened and reopened`, async function () {
         if (kind === 'share' && process.platform !== 'linux') this.skip()
-        // The sessions of the killed processes take up to ten seconds to expire, regardless of machine speed.
-        this.timeout(300_000)
         await using world = new World()
         const folder = unpackStore(release, kind, world.folder())
         const open = (): Promise<Coord> => {
@@ -134,7 +132,7 @@ for (const release of releases) {
         const coord = await world.join({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })
         const { clusterId, ending } = coord.member.predecessor ?? {}
         assert.deepEqual([clusterId, ending, coord.member.epoch > epoch], [cluster, 'lost', true])
-      }).timeout(120_000)
+      })
 
     it('can be restored from a snapshot file into a new ensemble', async () => {
       await using world = new World()

@@ -10,9 +10,7 @@ const range = (length: number): number[] => Array.from({ length }, (_, index) =>
 const options = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
 
 for (const release of ['0.3.0', 'current'])
-  describe(`old and new clients of a ${release} member`, function () {
-    this.timeout(120_000)
-
+  describe(`old and new clients of a ${release} member`, () => {
     async function start(run: (clients: Awaited<ReturnType<typeof connect<'json'>>>[]) => Promise<void>) {
       const old = await releasedWithClients('0.3.0')
       const host = release === 'current' ? { joinEnsemble, serveClients } : old

@@ -70,7 +70,7 @@ describe('a running member whose directory is moved away', () => {
     renameSync(away, own)
     await orders.start(2, durable)
     assert.equal(await ask(orders, 2, ''), 'meanwhile')
-  }).timeout(120_000)
+  })
 })
 
 describe('a member whose disk is full', () => {
@@ -93,5 +93,5 @@ describe('a member whose disk is full', () => {
     rmSync(ballast)
     assert.equal(await ask(orders, 2, ''), 'meanwhile')
     assert.ok(warnings.every((text) => !text.includes('gets a new id')))
-  }).timeout(300_000)
+  })
 })

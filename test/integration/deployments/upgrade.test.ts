@@ -118,7 +118,7 @@ describe('a rolling upgrade from the previous release under load', () => {
       }),
     )
     await assertNoWriteIsLost(coord as Coord, all)
-  }).timeout(300_000)
+  })
 
   it('keeps the ensemble, its writes and its locks when replicas with a bootstrap lease are replaced', async () => {
     await using world = new World()
@@ -148,5 +148,5 @@ describe('a rolling upgrade from the previous release under load', () => {
     assertConsistent(all)
     assert.equal(coord.member.predecessor?.clusterId, closed.cluster)
     await assertNoWriteIsLost(coord, all)
-  }).timeout(300_000)
+  })
 })

@@ -6,9 +6,7 @@ import { outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
-describe('examples/workers', function () {
-  this.timeout(120_000)
-
+describe('examples/workers', () => {
   before(function () {
     if (process.platform !== 'linux') this.skip()
   })

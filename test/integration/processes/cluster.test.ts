@@ -18,9 +18,7 @@ async function workersOn(place: 'port' | 'shared'): Promise<readonly string[]> {
   return said.sort()
 }
 
-describe('joinEnsemble in node:cluster workers', function () {
-  this.timeout(300_000)
-
+describe('joinEnsemble in node:cluster workers', () => {
   it('fails with COORD_ADDRESS_IN_USE in all but one worker if the workers use the same port', async () => {
     const [first, second, third] = await workersOn('port')
     assert.match(

@@ -25,8 +25,7 @@ function started(options: object, text: string): Promise<ChildProcess> {
     ${text}`)
 }
 
-describe('a killed process', function () {
-  this.timeout(120_000)
+describe('a killed process', () => {
   afterEach(killStarted)
 
   before(function () {

@@ -10,8 +10,7 @@ const source = 'test/integration/processes/permission-model-program.ts'
 const hasFlag = (flag: string): boolean => process.allowedNodeEnvironmentFlags.has(flag)
 const network = hasFlag('--allow-net') ? ['--allow-net'] : []
 
-describe("a member under Node's permission model", function () {
-  this.timeout(120_000)
+describe("a member under Node's permission model", () => {
   const folder = folderFor('each')
   let bundle: Bundle
 

@@ -14,8 +14,7 @@ import { folderFor } from '../../support/temp-folder.ts'
 import { until } from '../sockets/fixture.ts'
 import { killStarted, sessionTimeoutMs, started } from './sharer.ts'
 
-describe('a shared member in a larger ensemble', function () {
-  this.timeout(120_000)
+describe('a shared member in a larger ensemble', () => {
   let share = ''
   let listen = { port: 0 }
   const coords: Coord[] = []

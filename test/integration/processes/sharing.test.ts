@@ -20,8 +20,7 @@ import { runCli } from '../adapters/run-cli.ts'
 import { until } from '../sockets/fixture.ts'
 import { killStarted, sessionTimeoutMs, started } from './sharer.ts'
 
-describe('a member shared between processes', function () {
-  this.timeout(120_000)
+describe('a member shared between processes', () => {
   let share = ''
   const coords: Coord[] = []
 

@@ -59,5 +59,5 @@ describe('DNS lookups that hang', () => {
       // A normal exit would wait for the lookup.
       child.kill('SIGKILL')
     }
-  }).timeout(300_000)
+  })
 })

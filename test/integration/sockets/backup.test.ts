@@ -147,7 +147,7 @@ describe('verifySnapshot', () => {
     await rejectsWith('COORD_SNAPSHOT_DAMAGED', verifySnapshot(other))
     await writeFile(other, 'something else altogether')
     await rejectsWith('COORD_SNAPSHOT_DAMAGED', verifySnapshot(other), /snapshot header is missing/)
-  }).timeout(300_000)
+  })
 
   test('uses distinct error codes for a newer format, an unreadable file and a corrupt file', async (world) => {
     const { file } = await backup(world)
@@ -226,7 +226,7 @@ describe('restoreFrom', () => {
     await coords[1].close()
     await coords[2].create('/still', undefined)
     assert.deepEqual((await coords[0].getData('/app/n-3', { consistency: 'linearizable' })).data, text('value 3'))
-  }).timeout(120_000)
+  })
 
   test('bootstraps a single ensemble if all bootstrap members have the same file, and fails if their files differ', async (world) => {
     const { coord: old, file } = await backup(world)
@@ -246,7 +246,7 @@ describe('restoreFrom', () => {
     for (const attempt of attempts) assert.equal(attempt.status, 'rejected')
     const codes = attempts.map((attempt) => (attempt.status === 'rejected' ? attempt.reason.code : ''))
     assert.ok(codes.includes('COORD_FOUNDERS_DIFFER'), codes.join())
-  }).timeout(300_000)
+  })
 
   test('does not restore again when a member restarts with the option still set', async (world) => {
     const { file } = await backup(world)
@@ -284,7 +284,7 @@ describe('restoreFrom', () => {
       /was not restored from this snapshot/,
     )
     await (coords.find((coord) => coord !== leaving) as Coord).create('/goes-on')
-  }).timeout(300_000)
+  })
 
   test('rejects a damaged file without bootstrapping', async (world) => {
     const { file } = await backup(world)

@@ -194,9 +194,7 @@ const table: Readonly<Record<string, Readonly<Record<string, Scenario>>>> = {
   },
 }
 
-describe('the failure table in docs/operations/storage.md', function () {
-  this.timeout(120_000)
-
+describe('the failure table in docs/operations/storage.md', () => {
   it('has a test scenario for each documented failure', () => {
     const [, section = ''] =
       /## Storage failures\n(.*?)\n## /s.exec(readFileSync('docs/operations/storage.md', 'utf8')) ?? []

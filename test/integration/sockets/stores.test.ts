@@ -138,7 +138,7 @@ describe('a durable member', () => {
       const { id } = back.member
       await back.close()
       assert.equal((await restart()).member.id, id)
-    }).timeout(120_000)
+    })
   }
 
   test('LG9: learns from its peers that it has lost durable log entries, and resynchronizes from scratch', async (world) => {
@@ -152,7 +152,7 @@ describe('a durable member', () => {
     await until('its seat', () => back.member.members.some(({ id, voter }) => id === back.member.id && voter), 60_000)
     await back.sync()
     assert.equal((await back.getChildren('/')).children.length, 31)
-  }).timeout(120_000)
+  })
 
   test('LG13: rejects the store of a member with a different name', async (world) => {
     const folder = world.folder()

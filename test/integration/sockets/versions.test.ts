@@ -37,7 +37,7 @@ describe('a member of the current release', () => {
     } finally {
       await Promise.all(coords.map((coord) => coord.close()))
     }
-  }).timeout(300_000)
+  })
 
   for (const release of ['0.1.0', '0.2.0-alpha.2', '0.2.0'])
     it(`rejects peers that run release ${release}, but can read data that was stored by that release`, async () => {
@@ -74,5 +74,5 @@ describe('a member of the current release', () => {
       } finally {
         await coord.close()
       }
-    }).timeout(300_000)
+    })
 })

@@ -64,8 +64,7 @@ async function scaleToZero(archive: Archive): Promise<void> {
   )
 }
 
-describe('postgresArchive, with a real PostgreSQL server', function () {
-  this.timeout(180_000)
+describe('postgresArchive, with a real PostgreSQL server', () => {
   let server: PostgresServer
   let pool: pg.Pool
   let count = 0
@@ -107,8 +106,7 @@ describe('postgresArchive, with a real PostgreSQL server', function () {
   it('keeps the data of a service that scales to zero', () => scaleToZero(postgresArchive(pool, 'service')))
 })
 
-describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
-  this.timeout(180_000)
+describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
   let folder: TempFolder | undefined
   let weed: ChildProcess | undefined
   let s3: ReturnType<typeof connectS3>
@@ -126,7 +124,6 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
   })
 
   before(async function () {
-    this.timeout(480_000)
     requireStore(this, 'seaweedfs')
     folder = new TempFolder()
     const ports = await freePorts(8)
@@ -188,8 +185,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', function () {
     scaleToZero(s3Archive(s3, { bucket: 'shop', prefix: 'service' })))
 })
 
-describe('s3Archive, with the AWS SDK and scripted responses', function () {
-  this.timeout(180_000)
+describe('s3Archive, with the AWS SDK and scripted responses', () => {
   const responses: [status: number, body: string][] = []
   const server = createHttpServer((request, response) => {
     const [status, body] = responses.shift() ?? [400, '']

@@ -28,8 +28,7 @@ function nextFailure(open: () => BootstrapLease): Promise<string> {
   return until('a read fails', attempt, 90_000)
 }
 
-describe('kubernetesLease, with a real API server', function () {
-  this.timeout(600_000)
+describe('kubernetesLease, with a real API server', () => {
   let server: ApiServer
   let namespaceCount = 0
 

@@ -53,8 +53,7 @@ interface Packages {
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
-describe('BullMQ', function () {
-  this.timeout(120_000)
+describe('BullMQ', () => {
   const packages = usePackages<Packages>(['bullmq@6', 'ioredis@5'], "export * from 'bullmq'")
   const port = useRedis()
   let name: string

@@ -84,9 +84,7 @@ class Containers implements AsyncDisposable {
   }
 }
 
-describe('deployment in containers', function () {
-  this.timeout(100_000)
-
+describe('deployment in containers', () => {
   before(function () {
     if (process.platform !== 'linux') this.skip()
     requireProgram(this, 'ip', 'iproute2')

@@ -147,8 +147,7 @@ const rows: readonly (readonly [title: string, options: Options, run: (service: 
   ],
 ]
 
-describe('express-rate-limit', function () {
-  this.timeout(120_000)
+describe('express-rate-limit', () => {
   const packages = usePackages<Packages>(
     ['express@5', 'express-rate-limit@8', 'rate-limit-redis@6', 'redis@6'],
     `export { default as express } from 'express'

@@ -71,13 +71,11 @@ async function onStage(run: (stage: Stage) => Promise<void>): Promise<void> {
   await running
 }
 
-describe('the snippets of the key-value guide', function () {
-  this.timeout(120_000)
+describe('the snippets of the key-value guide', () => {
   let folder: string
   let lib: Untyped
 
-  before(async function () {
-    this.timeout(600_000)
+  before(async () => {
     // @keyv/test-suite depends on a native SQLite module, which these tests do not use and need not build.
     folder = installAlone('--ignore-scripts', ...packages)
     writeFileSync(join(folder, 'all.js'), imports + snippets())

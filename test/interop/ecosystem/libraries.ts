@@ -14,8 +14,7 @@ import { Neighbour, requireProgram } from './program.ts'
 export function usePackages<T>(names: readonly string[], source: string): () => T {
   let folder: string
   let packages: T
-  before(async function () {
-    this.timeout(300_000)
+  before(async () => {
     folder = installAlone(...names)
     const all = join(folder, 'all.js')
     writeFileSync(all, source)

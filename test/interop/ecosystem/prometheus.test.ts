@@ -27,9 +27,7 @@ async function exporting(textOf: () => Promise<string>): Promise<Server> {
   return server
 }
 
-describe('Prometheus', function () {
-  this.timeout(240_000)
-
+describe('Prometheus', () => {
   it('fires no alerts for a healthy ensemble and fires the expected alerts when members die, with scraped and pushed metrics', async function () {
     requireProgram(this, 'prometheus')
     await using world = new World()

@@ -60,9 +60,7 @@ function serving(server: Server, coord: Coord): void {
 }
 
 for (const [name, optionsOf] of Object.entries(proxies))
-  describe(`an application behind ${name}`, function () {
-    this.timeout(120_000)
-
+  describe(`an application behind ${name}`, () => {
     it('is reachable by members, clients, browsers, operators and health probes', async function () {
       requireProgram(this, name)
       const [port, application, second, third] = (await freePorts(4)) as [number, number, number, number]
@@ -104,9 +102,7 @@ for (const [name, optionsOf] of Object.entries(proxies))
     })
   })
 
-describe('an ensemble behind haproxy in TCP mode', function () {
-  this.timeout(120_000)
-
+describe('an ensemble behind haproxy in TCP mode', () => {
   it('is reachable by members and ZooKeeper clients', async function () {
     requireProgram(this, 'haproxy')
     const [outer, inner, gate, gateway] = (await freePorts(4)) as [number, number, number, number]

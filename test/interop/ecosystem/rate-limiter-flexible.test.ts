@@ -24,8 +24,7 @@ interface Packages {
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
-describe('rate-limiter-flexible', function () {
-  this.timeout(120_000)
+describe('rate-limiter-flexible', () => {
   const packages = usePackages<Packages>(
     ['rate-limiter-flexible@11', 'redis@6'],
     "export { RateLimiterRedis } from 'rate-limiter-flexible'\nexport { createClient } from 'redis'",

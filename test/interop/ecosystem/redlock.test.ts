@@ -22,8 +22,7 @@ interface Packages {
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
-describe('redlock', function () {
-  this.timeout(120_000)
+describe('redlock', () => {
   const packages = usePackages<Packages>(
     ['redlock@5.0.0-beta.2', 'ioredis@5'],
     "export { default as Redlock } from 'redlock'\nexport { Redis } from 'ioredis'",

@@ -291,8 +291,7 @@ const lines: Readonly<
   ],
 }
 
-describe('web sessions', function () {
-  this.timeout(120_000)
+describe('web sessions', () => {
   packages = usePackages<Packages>(
     ['express-session@1', 'fastify@5', '@fastify/cookie@11', '@fastify/session@11', 'connect-redis@11', 'redis@6'],
     `export { default as session } from 'express-session'

@@ -7,8 +7,7 @@ import { Coordination, coordinations, longestPause } from './coordination.ts'
 const table = `CREATE TABLE log (id UInt32) ENGINE = ReplicatedMergeTree('/clickhouse/log', '{replica}') ORDER BY id`
 const summary = 'SELECT count(), sum(id) FROM log'
 
-describe('ClickHouse with two replicas', function () {
-  this.timeout(600_000)
+describe('ClickHouse with two replicas', () => {
   before(function () {
     if (hasClickHouse()) return
     console.log('skipped: needs the package clickhouse-server')

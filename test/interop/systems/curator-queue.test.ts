@@ -12,8 +12,7 @@ import { Coordination } from './coordination.ts'
 const jars = ['curator-recipes', 'curator-framework', 'curator-client', 'zookeeper', 'guava', 'slf4j-api']
 const classPath = jars.map((jar) => `/usr/share/java/${jar}.jar`)
 
-describe('a Curator queue', function () {
-  this.timeout(180_000)
+describe('a Curator queue', () => {
   before(function () {
     if (classPath.every(existsSync)) return
     console.log('skipped: needs the packages libcurator-recipes-java, libzookeeper-java and default-jdk-headless')

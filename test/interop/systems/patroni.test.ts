@@ -9,8 +9,7 @@ const works = (query: Promise<unknown>): Promise<boolean> =>
     () => false,
   )
 
-describe('Patroni with two PostgreSQL servers', function () {
-  this.timeout(600_000)
+describe('Patroni with two PostgreSQL servers', () => {
   before(function () {
     if (hasPatroni()) return
     console.log('skipped: needs root, and the packages patroni and postgresql-15')

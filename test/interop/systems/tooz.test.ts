@@ -7,8 +7,7 @@ import { coordinations } from './coordination.ts'
 /** Debian's Python interpreter. Other installations would not find the packages from apt. */
 const python = '/usr/bin/python3'
 
-describe("OpenStack's tooz coordination library", function () {
-  this.timeout(120_000)
+describe("OpenStack's tooz coordination library", () => {
   before(function () {
     if (spawnSync(python, ['-c', 'import tooz, kazoo']).status === 0) return
     console.log('skipped: needs the packages python3-tooz and python3-kazoo')

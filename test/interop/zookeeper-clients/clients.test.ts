@@ -30,9 +30,7 @@ async function perform(command: string, args: readonly string[]): Promise<string
   return stdout
 }
 
-describe('third-party ZooKeeper clients', function () {
-  this.timeout(300_000)
-
+describe('third-party ZooKeeper clients', () => {
   it('kazoo works against the gateway and survives a member failure', async () => {
     need('/usr/bin/python3', ['-c', 'import kazoo'], 'python3-kazoo')
     await perform('/usr/bin/python3', ['test/interop/zookeeper-clients/kazoo-client.py'])
@@ -105,8 +103,7 @@ describe('third-party ZooKeeper clients', function () {
   describe('ZooKeeper clients from npm', () => {
     let folder: string
 
-    before(function () {
-      this.timeout(600_000)
+    before(() => {
       folder = mkdtempSync(join(tmpdir(), 'zookeeper-clients-'))
       writeFileSync(join(folder, 'package.json'), '{"private":true}')
       // `zookeeper` compiles ZooKeeper's C client.

@@ -7,8 +7,7 @@ import type { Client } from '../../../lib/coord/client.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { longSessionMs, startEnsemble, type ZooKeeperServer } from './server.ts'
 
-describe('a client connected to Apache ZooKeeper', function () {
-  this.timeout(120_000)
+describe('a client connected to Apache ZooKeeper', () => {
   let servers: ZooKeeperServer[] = []
   let connectString: string
   const clients: Client<string>[] = []

@@ -13,8 +13,7 @@ const none = { created: 0, changed: 0, unchanged: 0, ephemeral: 0, deleted: 0, n
 
 type Compared = CopyCounts & { readonly differences: readonly string[] }
 
-describe('import and export with Apache ZooKeeper', function () {
-  this.timeout(120_000)
+describe('import and export with Apache ZooKeeper', () => {
   let server: ZooKeeperServer
   let coord: Coord<string>
   let zooKeeper: Client<string>

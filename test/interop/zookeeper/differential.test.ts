@@ -26,8 +26,7 @@ describe(`differential test against ZooKeeper 3.8 (SEED=${seed})`, () => {
   let coord: Coord
   let gateway: ZooKeeperGateway
 
-  before(async function () {
-    this.timeout(120_000)
+  before(async () => {
     zookeeper = await startZooKeeper({ sessionTimeoutMaxMs: longSessionMs })
     coord = await joinEnsemble()
     gateway = await serveZooKeeper(coord, {

@@ -4,8 +4,7 @@ import { recipeCases } from '../../unit/recipes/cases/index.ts'
 import { longSessionMs, startEnsemble, type ZooKeeperServer } from './server.ts'
 import { stagesOn } from './zookeeper-stage.ts'
 
-describe('recipes on Apache ZooKeeper', function () {
-  this.timeout(120_000)
+describe('recipes on Apache ZooKeeper', () => {
   let servers: ZooKeeperServer[] = []
 
   before(async () => {

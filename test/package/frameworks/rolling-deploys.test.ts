@@ -213,7 +213,7 @@ class Processes {
 }
 
 describe(`a web application during ${rounds} rolling deploys under load`, function () {
-  this.timeout(300_000 + rounds * 120_000)
+  this.timeout(this.timeout() + rounds * 120_000)
   let folder = ''
   let app: Application
   let ports: number[]

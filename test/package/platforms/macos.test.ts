@@ -58,14 +58,7 @@ describe('the package on simulated macOS', () => {
   })
 
   it('passes the platform-dependent tests', async () => {
-    const mocha = [
-      'node_modules/mocha/bin/mocha.js',
-      '--parallel',
-      '--jobs=2',
-      '--timeout=300000',
-      '--reporter=dot',
-      ...tests,
-    ]
+    const mocha = ['node_modules/mocha/bin/mocha.js', '--parallel', '--jobs=2', '--reporter=dot', ...tests]
     const { code, output } = await ended(start(mocha, '.'))
     assert.equal(code, 0, output)
   })

@@ -20,7 +20,6 @@ const mixed = selectedRuntimes.filter(({ name }) => /^(?:node-20\.19|node-22\.16
 describe('the packed package', () => {
   before(function () {
     if (process.platform !== 'linux') this.skip()
-    this.timeout(900_000)
     for (const runtime of selectedRuntimes) binaryOf(runtime)
   })
   const project = new Project()

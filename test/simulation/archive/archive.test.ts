@@ -7,5 +7,5 @@ const trace = process.env['TRACE'] === undefined ? undefined : console.log
 
 describe('replicas with an archive under random faults', () => {
   for (let seed = start; seed < start + seeds; seed += 1)
-    it(`lose no confirmed write, and restart: seed ${seed}`, () => runSeed(seed, trace)).timeout(120_000)
+    it(`lose no confirmed write, and restart: seed ${seed}`, () => runSeed(seed, trace))
 })

@@ -15,8 +15,7 @@ describe('the consensus core under random faults', () => {
 
   for (let begin = first; begin < first + count; begin += groupSize) {
     const end = Math.min(begin + groupSize, first + count)
-    it(`maintains its invariants and converges for seeds ${begin} to ${end - 1}`, function () {
-      this.timeout(600_000)
+    it(`maintains its invariants and converges for seeds ${begin} to ${end - 1}`, () => {
       for (let seed = begin; seed < end; seed += 1) results.push(runOrTell(seed))
     })
   }

@@ -59,12 +59,12 @@ async function survive(
 
 describe('protocol fuzzing', () => {
   for (const [name, visit] of Object.entries({ ...protocols, sharers: visitShared }))
-    it(`members stay up and consistent under malformed input from ${name}`, () => survive(name, visit)).timeout(120_000)
+    it(`members stay up and consistent under malformed input from ${name}`, () => survive(name, visit))
 
   it('members stay up and consistent under malformed input from ZooKeeper clients', () =>
     survive('gateway', async ({ coord }, random, advance) => {
       const gateway = await serveZooKeeper(coord, { port: 0 })
       await visitGateway(gateway.port, random, advance)
       await gateway.close()
-    })).timeout(120_000)
+    }))
 })

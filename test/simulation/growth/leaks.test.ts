@@ -39,9 +39,7 @@ const names: readonly ChurnName[] = [
   'rate-limit keys',
 ]
 
-describe('memory leak check', function () {
-  this.timeout(300_000)
-
+describe('memory leak check', () => {
   for (const name of sampled(names)) {
     it(`the heap returns to its baseline after ${name}`, async () => {
       const { isFlat, growth } = await churn(name)

@@ -60,5 +60,5 @@ describe('operator tools on large data sets', () => {
     const options = { from, to, fromPath: '/from', toPath: '/to', deletes: false, progress: () => {} }
     await assert.rejects(copyTree(options), /enough/)
     assert.equal(read[1], '/from/0')
-  }).timeout(60_000)
+  })
 })

@@ -146,5 +146,5 @@ describe('a member that is killed at every step of its restart', () => {
       let step = 1
       while (await killAtStep(scenario, step)) step += 1
       assert.ok(step > 10, `only ${step} steps were counted`)
-    }).timeout(120_000)
+    })
 })

@@ -104,5 +104,5 @@ const byOffset = (a: Published, b: Published): number => Number(a.offset - b.off
 describe('topics under bursts, large values and client failover', () => {
   const start = Number(process.env['START'] ?? 1)
   for (let seed = start; seed < start + Number(process.env['SEEDS'] ?? 2); seed += 1)
-    it(`a connected subscriber that keeps up misses no messages (seed ${seed})`, () => runSeed(seed)).timeout(120_000)
+    it(`a connected subscriber that keeps up misses no messages (seed ${seed})`, () => runSeed(seed))
 })

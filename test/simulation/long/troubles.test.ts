@@ -19,8 +19,8 @@ async function pass(scenario: string, seed: number): Promise<void> {
 describe('an ensemble under two concurrent, recurring faults', () => {
   for (const name of sampled(recipeNames))
     it(`preserves the guarantees of the ${name} workload`, () =>
-      pass('troubles', recipeNames.indexOf(name) + recipeNames.length)).timeout(120_000)
+      pass('troubles', recipeNames.indexOf(name) + recipeNames.length))
 
   for (const [seed, name] of Object.keys(operatedWorkloads).entries())
-    it(`preserves the guarantees of operator commands: ${name}`, () => pass('operators', seed)).timeout(120_000)
+    it(`preserves the guarantees of operator commands: ${name}`, () => pass('operators', seed))
 })

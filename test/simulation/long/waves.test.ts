@@ -41,5 +41,5 @@ describe('thirty observers that restart in waves', () => {
     }
     assert.equal(founders[0]?.status?.epoch, epoch)
     assert.equal(founders[0]?.peer?.zab.configurations.latest?.configuration.features, featureLevel)
-  }).timeout(60_000)
+  })
 })

@@ -35,7 +35,7 @@ describe('mutation testing', () => {
     it(`kills the mutant: ${mutant.title}`, async () => {
       const code = await runMutant(folder.path, mutant)
       assert.equal(code, killedCode, `${mutant.caughtBy} ${code === 0 ? 'passes' : 'crashes or hangs'}`)
-    }).timeout(660_000)
+    })
   }
 })
 
@@ -56,7 +56,7 @@ async function runMutant(folder: string, mutant: TestMutant): Promise<unknown> {
 }
 
 async function runMocha(folder: string, args: readonly string[], limitMs: number): Promise<unknown> {
-  const mocha = spawn(process.execPath, ['node_modules/mocha/bin/mocha.js', '--bail', '--timeout=300000', ...args], {
+  const mocha = spawn(process.execPath, ['node_modules/mocha/bin/mocha.js', '--bail', ...args], {
     cwd: folder,
     stdio: 'ignore',
     detached: true,

@@ -10,9 +10,7 @@ import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
 const sessionTimeoutMs = 20_000
 const seeds = Number(process.env['SEEDS'] ?? 12)
 
-describe('under worst-case clock drift', function () {
-  this.timeout(60_000)
-
+describe('under worst-case clock drift', () => {
   /** Returns the longest time for which two processes held the lock. */
   async function overlap(isRemote: boolean): Promise<number> {
     let worst = 0

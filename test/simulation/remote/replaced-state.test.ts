@@ -68,7 +68,7 @@ describe('a member that restarts with an empty or outdated store', () => {
       }
       assert.ok(contenders.taken > 2, 'the lock is taken again and again')
       assert.deepEqual(contenders.late, [])
-    }).timeout(60_000)
+    })
   }
 
   it('issues increasing fencing tokens even if all three members are restored from backups', async () => {

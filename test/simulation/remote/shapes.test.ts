@@ -206,6 +206,6 @@ describe('a service that is redeployed with a different topology', () => {
       // An old process may take ten seconds to finish its work.
       for (let waited = 0; waited < 1000 && contenders.taken <= taken + 3; waited += 1) await look()
       assert.ok(contenders.taken > taken + 3, 'the lock is taken again and again')
-    }).timeout(60_000)
+    })
   }
 })

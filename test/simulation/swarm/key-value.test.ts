@@ -12,7 +12,7 @@ const start = Number(process.env['START'] ?? 1)
 
 describe('a key-value store under random faults', () => {
   for (let seed = start; seed < start + seeds; seed += 1)
-    it(`has a linearizable history (seed ${seed})`, () => runSeed(seed, [keyValue])).timeout(120_000)
+    it(`has a linearizable history (seed ${seed})`, () => runSeed(seed, [keyValue]))
 })
 
 describe('the linearizability checker for keys', () => {

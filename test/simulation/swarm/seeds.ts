@@ -4,7 +4,7 @@ import { workloads } from './workloads.ts'
 type Run = (seed: number, factories: readonly WorkloadFactory[]) => Promise<unknown>
 
 /** Defines one test per seed. Each runs two workloads in one world. */
-export function testSeeds(run: Run, start: number, seeds: number, timeoutMs: number): void {
+export function testSeeds(run: Run, start: number, seeds: number): void {
   const chosen = process.env['WORKLOADS']?.split(',')
   const names = Object.keys(workloads)
   for (let seed = start; seed < start + seeds; seed += 1) {
@@ -12,6 +12,6 @@ export function testSeeds(run: Run, start: number, seeds: number, timeoutMs: num
     const distinct = [...new Set(pair)]
     const factories = distinct.map((name) => workloads[name] as WorkloadFactory)
     it(`workloads keep their guarantees under random faults: ${distinct.join(', ')} (seed ${seed})`, () =>
-      run(seed, factories)).timeout(timeoutMs)
+      run(seed, factories))
   }
 }

@@ -9,4 +9,4 @@ import { runSeed } from './world.ts'
 const seeds = Number(process.env['SEEDS'] ?? 1)
 const start = Number(process.env['START'] ?? 1)
 
-describe('the recipes under random faults', () => testSeeds(runSeed, start, seeds, 120_000))
+describe('the recipes under random faults', () => testSeeds(runSeed, start, seeds))

@@ -17,7 +17,7 @@ describe('an ensemble with a fault injected at sampled storage operations', () =
       const { hasHappened } = await tell({ crash: crashes[index] })
       assert.ok(hasHappened)
     }
-  }).timeout(60_000)
+  })
 
   it('LG7: loses no acknowledged write when the disk fails but the process survives', async () => {
     const troubles = troublesOf(await tell())
@@ -26,7 +26,7 @@ describe('an ensemble with a fault injected at sampled storage operations', () =
       const { hasHappened } = await tell({ trouble: troubles[index] })
       assert.ok(hasHappened)
     }
-  }).timeout(60_000)
+  })
 
   it('completes a restore from a snapshot despite a crash', async () => {
     const { snapshot: restoration } = await tell()
@@ -34,5 +34,5 @@ describe('an ensemble with a fault injected at sampled storage operations', () =
     assert.ok(whole.marks.has('founding.restored'))
     const crashes = crashesOf(whole, 60)
     for (let index = 0; index < crashes.length; index += 25) await tell({ restoration, crash: crashes[index] })
-  }).timeout(60_000)
+  })
 })

@@ -23,14 +23,14 @@ describe('deterministic simulation of the whole library', () => {
     it(`passes all checks for seed ${seed}`, async () => {
       const plan = planOf(seed)
       assertPassed(plan, await runPlan(plan))
-    }).timeout(120_000)
+    })
   }
 
   for (const file of readdirSync(regressions)) {
     it(`passes the saved regression case ${file}`, async () => {
       const plan = JSON.parse(readFileSync(new URL(file, regressions), 'utf8')) as Plan
       assertPassed(plan, await runPlan(plan))
-    }).timeout(120_000)
+    })
   }
 
   it('produces the same trace when a scenario is replayed from JSON', async () => {
@@ -39,7 +39,7 @@ describe('deterministic simulation of the whole library', () => {
     const hashes = results.map((result) => ('traceHash' in result ? result.traceHash : 'failed'))
     assert.equal(hashes[0], hashes[1])
     assert.notEqual(hashes[0], 'failed')
-  }).timeout(120_000)
+  })
 
   it('generates the same fault sequence for the same seed', () => {
     const { faults } = planOf(10)
@@ -65,5 +65,5 @@ describe('deterministic simulation of the whole library', () => {
     const small = await shrink(wrong, 'G14', 30)
     const operations = small.clients.flatMap((client) => client.operations)
     assert.deepEqual([small.faults, operations], [[late], []])
-  }).timeout(120_000)
+  })
 })

@@ -26,7 +26,7 @@ describe('a call with very large arguments', () => {
     assert.equal((await read).data, 'changed')
     assert.equal((await coord.getData('/all/8')).data, '8')
     assert.equal(await coord.exists('/elsewhere'), undefined)
-  }).timeout(300_000)
+  })
 
   it('reports the index of the invalid operation among thousands, without affecting other calls', async () => {
     await using coord = await joinEnsemble({ ...patient, valueEncoding: 'utf8' })
@@ -44,7 +44,7 @@ describe('a call with very large arguments', () => {
     await Promise.all([...refusals, refused])
     assert.equal(await other, '/all/other')
     assert.deepEqual((await coord.getChildren('/all')).children, ['other'])
-  }).timeout(300_000)
+  })
 
   it("copies the application's buffers instead of detaching or sharing them", async () => {
     await using coord = await joinEnsemble(patient)
@@ -57,5 +57,5 @@ describe('a call with very large arguments', () => {
     assert.deepEqual(data, new Uint8Array(900_000).fill(1))
     data?.fill(3)
     assert.deepEqual((await coord.getData('/3')).data?.[0], 1)
-  }).timeout(300_000)
+  })
 })

@@ -15,5 +15,5 @@ describe("calls beyond a session's limit of outstanding calls", () => {
     assert.deepEqual([...new Set(refusals)], ['COORD_THROTTLED'])
     assert.equal((await coord.exists('/counted'))?.version, calls.length - refusals.length)
     assert.ok(refusals.length <= 2_000, `${refusals.length} refusals`)
-  }).timeout(300_000)
+  })
 })

@@ -69,5 +69,5 @@ describe('a burst of thousands of calls to a remote member', () => {
     host.close()
     assert.ok(stats.every(({ version }, index) => version === index + 1))
     assert.ok(sent.most <= 2000 && answered.most <= 2000, `${sent.most} calls and ${answered.most} answers in one turn`)
-  }).timeout(300_000)
+  })
 })

@@ -116,5 +116,5 @@ export async function runRemoteSeed(seed: number, factories: readonly WorkloadFa
 }
 
 export function remoteSwarm(start: number, seeds: number): void {
-  describe('recipes used by remote clients under random faults', () => testSeeds(runRemoteSeed, start, seeds, 600_000))
+  describe('recipes used by remote clients under random faults', () => testSeeds(runRemoteSeed, start, seeds))
 }

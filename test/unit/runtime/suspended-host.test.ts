@@ -28,5 +28,5 @@ const program = `
 describe('resuming from system sleep', () => {
   it('immediately reports locks as not held, for both members and ZooKeeper clients', async () => {
     assert.deepEqual(JSON.parse(await printedBy(program)), { before: [true, true], after: [false, false] })
-  }).timeout(300_000)
+  })
 })

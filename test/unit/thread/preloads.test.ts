@@ -43,5 +43,5 @@ describe('preloaded modules', () => {
       timeout: 50_000,
     })
     assert.equal(stdout, 'connected \nconnected \n', stderr)
-  }).timeout(300_000)
+  })
 })

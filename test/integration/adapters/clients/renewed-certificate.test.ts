@@ -33,5 +33,5 @@ describe('a client whose server restarts with a new certificate', () => {
     while (states.at(-1) !== 'connected') states.push((await once(child, 'message'))[0].state)
     assert.deepEqual(await ask(child, 'tell'), before)
     assert.deepEqual(states, ['suspended', 'connected'])
-  }).timeout(300_000)
+  })
 })

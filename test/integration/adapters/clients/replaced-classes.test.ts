@@ -23,5 +23,5 @@ describe('the client under jsdom, which replaces ArrayBuffer and Uint8Array', ()
     const args = ['--import', 'tsx', '--input-type=module', '--eval', program]
     const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 60_000 })
     assert.equal(stdout.trim(), '6')
-  }).timeout(300_000)
+  })
 })

@@ -58,7 +58,7 @@ describe('the durable file writer with a busy libuv thread pool', () => {
     const text = (await readFile(directory.at('log'))).toString()
     for (let index = 0; index < 30; index += 1)
       assert.equal(text.slice(index * 40, index * 40 + 4 + index), `${index} `.padStart(4) + '.'.repeat(index))
-  }).timeout(300_000)
+  })
 
   it('falls back to a worker thread for writes, and delays close() until the write that is stuck in the pool finishes', async function () {
     if (process.platform === 'win32') this.skip()
@@ -77,7 +77,7 @@ describe('the durable file writer with a busy libuv thread pool', () => {
     release()
     await closing
     assert.equal((await readFile(directory.at('first'))).toString(), 'one\0\0\0\0\0two')
-  }).timeout(300_000)
+  })
 
   it('does not detach the buffers that it sends to the worker thread', async function () {
     if (process.platform === 'win32') this.skip()
@@ -99,7 +99,7 @@ describe('the durable file writer with a busy libuv thread pool', () => {
       release()
       await file.close()
     }
-  }).timeout(300_000)
+  })
 
   it('reports write errors from both the pool and the worker thread', async function () {
     if (process.platform === 'win32') this.skip()
@@ -123,7 +123,7 @@ describe('the durable file writer with a busy libuv thread pool', () => {
     } finally {
       release()
     }
-  }).timeout(300_000)
+  })
 
   it('does not mistake a blocked event loop for a saturated thread pool', async () => {
     const stayed: boolean[] = []

@@ -132,7 +132,7 @@ describe('FileStorage when another process takes ownership of the directory', ()
       assert.equal(await stateAfterCrash(disk), model.state, at)
     }
     assert.ok(index > 100, `${index} operations`)
-  }).timeout(300_000)
+  })
 
   it("keeps the new owner's acknowledged writes if the previous owner stalls at any step of open()", async () => {
     let index = 0

@@ -44,7 +44,7 @@ describe('an ensemble from bootstrap to shutdown', () => {
   for (const [seed, what] of regressions) {
     it(`passes the regression test for a bug in which members ${what}`, () => {
       runFounding(seed)
-    }).timeout(60_000)
+    })
   }
 
   it('loses no acknowledged write while scaling up and down, even if members crash or lose their state', function () {

@@ -75,7 +75,7 @@ describe('an ensemble that grows from a single bootstrap member', () => {
         }
       }
       assert.ok(restarts > 5 && continued > 0 === isDurable, `${continued} of ${restarts} went on`)
-    }).timeout(600_000)
+    })
   }
 })
 

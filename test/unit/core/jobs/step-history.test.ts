@@ -158,7 +158,7 @@ describe('the step history of a multi-step job', () => {
       queue.jobs({})
     }
     assert.equal(queue.size, undefined)
-  }).timeout(60_000)
+  })
 
   it('is not deleted when another job with a malformed key completes', () => {
     for (const invalid of [{ toString: 1 }, [key]]) {
@@ -227,7 +227,7 @@ describe('a replica that is restored from snapshots', () => {
       histories = Math.max(histories, live.queue.state.tree.find(`${root}/steps`)?.numChildren ?? 0)
     }
     assert.ok(histories >= 5, `only ${histories} histories existed at once`)
-  }).timeout(60_000)
+  })
 })
 
 describe('the job dispatcher with a legacy worker that does not support multi-step jobs', () => {

@@ -29,7 +29,7 @@ describe('the rate limiter in the replicated state machine', () => {
     for (let seed = 1; seed <= seeds; seed += 1)
       for (const [kind, count] of Object.entries(walkLimits(seed, 200))) totals[kind] = (totals[kind] ?? 0) + count
     for (const [kind, count] of Object.entries(totals)) assert.ok(count > 30, `${kind}: ${count}`)
-  }).timeout(300_000)
+  })
 
   it('does not count expired permits again when the period is later extended', () => {
     const fixture = new Fixture()

@@ -34,7 +34,7 @@ describe('a local mirror of a subtree', () => {
     assert.equal(calls.reads, 2)
     await cache.close()
     assert.equal(calls.unwatch, 1)
-  }).timeout(300_000)
+  })
 
   it('stays up to date while its own session writes to a node continuously', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs: 1 })

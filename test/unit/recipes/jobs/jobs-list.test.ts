@@ -132,7 +132,7 @@ describe('jobs.list()', () => {
     const [small, large] = [await countWork(200), await countWork(backlog)]
     assert.deepEqual({ ...small, scanned: 0 }, { nodes: 59, names: 29, scanned: 0 })
     assert.deepEqual({ ...large, scanned: large.scanned <= 10 }, { ...small, scanned: true })
-  }).timeout(600_000)
+  })
 
   it('omits jobs that the session may not read, and still fills the page', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })

@@ -123,7 +123,7 @@ describe('the start of a step', () => {
     await ensemble.until(job.send('go'))
     await assert.rejects(result(), /has reached its limit/)
     assert.deepEqual([calls, errors.length], [0, 1])
-  }).timeout(120_000)
+  })
 })
 
 describe('the attempts of a step', () => {

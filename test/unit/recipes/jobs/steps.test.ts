@@ -435,7 +435,7 @@ describe('a parent job', () => {
     assert.deepEqual(await ensemble.until(job.result()), values)
     assert.ok(starts < 50, `${starts} starts`)
     assert.ok(lastStartedAt === lastEndedAt, 'the last child wakes the parent immediately')
-  }).timeout(120_000)
+  })
 })
 
 describe('a job with steps and an ACL', () => {

@@ -106,7 +106,7 @@ describe('a queue item', () => {
       assert.equal(other?.value, 'work', `aborted ${delay} steps after the claim`)
     }
     assert.ok(given > 0 && given < 90, `${given} of 90 takes were over before they were aborted`)
-  }).timeout(300_000)
+  })
 
   it('can be completed while its client is closing, but not after the client has closed', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })

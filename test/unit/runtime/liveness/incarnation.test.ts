@@ -40,8 +40,7 @@ async function findingOf(sockets: readonly LivenessSocket[]): Promise<string> {
   return finding.type
 }
 
-describe('socket-based process liveness detection', function () {
-  this.timeout(300_000)
+describe('socket-based process liveness detection', () => {
   let processes: LivingProcesses
 
   before(function () {
