@@ -43,7 +43,7 @@ export async function createIn(
   const createWithParents = async (): Promise<Created> =>
     (await tryWithParents(context, session, path, parent, data, options)) ?? createUnordered()
   const createUnordered = async (): Promise<Created> => (await create()) ?? createWithParents()
-  if (options.mode?.includes('sequential') !== true) return (await create()) ?? createWithParents()
+  if (options.mode?.includes('sequential') !== true) return createUnordered()
 
   const created = waitingCreates.get(session)?.has(parent) === true ? undefined : await create()
   if (created !== undefined) return created
