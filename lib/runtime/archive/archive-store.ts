@@ -17,7 +17,7 @@ const deleteMs = 10_000
 export const readMs = 30_000
 /** How long a small request may take before it counts as lost. */
 const smallRequestMs = 3000
-const putMsOf = ({ length }: Uint8Array): number => smallRequestMs + Math.ceil(length / 512)
+export const putMsOf = (bytes: number): number => smallRequestMs + Math.ceil(bytes / 512)
 
 type StoreCall<T> = (limit: AbortSignal) => Promise<T>
 
@@ -39,7 +39,7 @@ export class ArchiveStore {
   }
 
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
-    return this.#call(putMsOf(bytes), signal, (limit) => this.#port.put(name, bytes, limit))
+    return this.#call(putMsOf(bytes.length), signal, (limit) => this.#port.put(name, bytes, limit))
   }
 
   async get(name: string, signal: AbortSignal): Promise<Buffer> {

@@ -179,6 +179,19 @@ describe('the archive', () => {
         assert.ok(await has(replicas, await replicas.join(), '/last'))
       })
 
+    it('keeps the last writes if an upload of the largest size was lost in an outage that has ended', async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await replicas.join()
+      await confirm(replicas, replica, '/first')
+      let puts = 0
+      replicas.faultOf = (_, call) => (call === 'put' && ++puts <= 2 ? { failure: 'dropped' } : undefined)
+      const writes = Array.from({ length: 32 }, () => replica.coord.setData('/first', 'x'.repeat(128 * 1024 - 200)))
+      await replicas.until(Promise.all([...writes, replica.coord.create('/last', 1)]))
+      await replicas.waitFor(() => puts === 2)
+      await replicas.close(replica)
+      assert.ok(await has(replicas, await replicas.join(), '/last'))
+    })
+
     it('holds off a successor until a long upload has ended', async () => {
       await using replicas = new ArchivedReplicas()
       const old = await replicas.join()
