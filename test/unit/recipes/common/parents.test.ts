@@ -101,4 +101,28 @@ describe("one client's concurrent calls on a path that does not exist yet", () =
       await ensemble.until(Promise.all(started))
       assert.deepEqual(seen, order)
     })
+
+  for (const aborted of [0, 1])
+    for (const abortMs of [2, 12, 22])
+      it(`keep their order if call ${aborted} is aborted after ${abortMs} ms`, async () => {
+        await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 5, max: 5 } })
+        const coord = ensemble.coords.find(({ member }) => member.role !== 'leader') as Client<Uint8Array>
+        const controller = new AbortController()
+        const seen: number[] = []
+        const settled = Promise.allSettled(
+          order.map((index) =>
+            coord.withLock('/a/b', () => seen.push(index), {
+              signal: index === aborted ? controller.signal : undefined,
+            }),
+          ),
+        )
+        await ensemble.advance(abortMs)
+        controller.abort()
+        const outcomes = await ensemble.until(settled)
+        assert.equal((outcomes[aborted] as PromiseRejectedResult).reason.name, 'AbortError')
+        assert.deepEqual(
+          seen,
+          order.filter((index) => index !== aborted),
+        )
+      })
 })
