@@ -71,13 +71,14 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
   const record = (name: string, found: Pair[]): void => void pairs.set(name, [...(pairs.get(name) ?? []), found])
   console.log(`CPU time per operation, and how it differs from ${values.release} (95 %)`)
   for (let start = 0; start < starts; start += 1) {
+    // Alternate the start order, because the first build may get better memory placement.
+    const inTurn = <T>([one, other]: Pair<T>): Pair<T> => (start % 2 === 0 ? [one, other] : [other, one])
+    const both = inTurn(builds)
     for (const durability of new Set(chosen.map(([, [where]]) => where))) {
       const begin = (build: string): Promise<EmbeddedEnsemble> =>
         EmbeddedEnsemble.start(durability, 3, { build, store: 'file', execArgv })
-      // Alternate the start order, because the first build may get better memory placement.
-      const both = start % 2 === 0 ? builds : builds.toReversed()
-      const started = [await begin(both[0] as string), await begin(both[1] as string)] as const
-      const [now, before] = start % 2 === 0 ? started : [started[1], started[0]]
+      const started = [await begin(both[0]), await begin(both[1])] as const
+      const [now, before] = inTurn(started)
       for (const one of started) await one.prepare(keys, 1024)
       for (const [name, [where, given]] of chosen) {
         if (where !== durability) continue
@@ -95,8 +96,8 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
     }
     if (light.length > 0) {
       const operations = light.map(([, operation]) => operation)
-      const found = await compareLightLoad(builds, operations, { seconds, windows, warmUpSeconds: warmUp })
-      for (const [index, [name]] of light.entries()) record(name, found[index] as Pair[])
+      const found = await compareLightLoad(both, operations, { seconds, windows, warmUpSeconds: warmUp })
+      for (const [index, [name]] of light.entries()) record(name, (found[index] as Pair[]).map(inTurn))
     }
     if (isChosen('import')) record('import', compareImport(builds, windows))
     console.log(`after ${start + 1} of ${starts} starts`)

@@ -32,10 +32,13 @@ class LightLoad {
     return new LightLoad(fleet, ordinary[0] as NodeProcess, ordinary[1] as NodeProcess)
   }
 
-  /** Starts the consumers, and runs the operation back to back until V8 has optimized it, as in a long-running service. */
-  async warmUp(operation: LightOperation, seconds: number): Promise<void> {
+  async startConsumers(operation: LightOperation): Promise<void> {
     if (operation === 'topic') for (const process of this.fleet.processes) await process.ask('subscribe')
     if (operation === 'job') await this.#receiver.ask('work')
+  }
+
+  /** Runs the operation back to back, so that V8 optimizes it as in a long-running service. */
+  async warmUp(operation: LightOperation, seconds: number): Promise<void> {
     await this.#perform('warmUp', operation, seconds)
   }
 
@@ -70,8 +73,11 @@ export async function measureLightLoad(
     for (const [index, kind] of kinds.entries())
       loads.push(await LightLoad.of(await kind(folders[index] as string, program)))
     for (const operation of operations) {
-      // The warm-ups add up, so an idle system is measured only after V8's garbage collections that follow a start.
-      for (const load of loads) await load.warmUp(operation, warmUpSeconds)
+      for (const load of loads) await load.startConsumers(operation)
+      // The systems take turns, because one that sits idle through another's whole warm-up is then more expensive. The
+      // turns add up, so an idle system is measured only after V8's garbage collections that follow a start.
+      for (let left = warmUpSeconds; left > 0; left -= 1)
+        for (const load of loads) await load.warmUp(operation, Math.min(1, left))
       const costs = new Map(loads.map((load): [LightLoad, number[]] => [load, []]))
       for (let window = 0; window < windows; window += 1)
         for (const load of window % 2 === 0 ? loads : loads.toReversed())
