@@ -32,7 +32,7 @@ export const publishedWorkloads: Readonly<Record<string, Partial<Sampling>>> = {
   clients: {},
   redis: { warmUpSeconds: 8 },
   'job-throughput': { seconds: 1, warmUpSeconds: 18 },
-  'light-load': { seconds: 1.5, warmUpSeconds: 10 },
+  'light-load': { seconds: 1.5, windows: 7, warmUpSeconds: 10 },
   'fan-out': { warmUpSeconds: 5 },
   'key-value': { seconds: 1.5, warmUpSeconds: 8 },
   'socket-io': { seconds: 1.5, warmUpSeconds: 16 },
