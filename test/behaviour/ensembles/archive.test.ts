@@ -192,6 +192,20 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/last'))
     })
 
+    for (const failure of ['rejected', 'dropped'] as const)
+      it(`gives up with a warning within the manual's 30 s if every upload is ${failure}`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.join()
+        await confirm(replicas, replica, '/first')
+        failPuts(replicas, failure)
+        await replicas.until(replica.coord.create('/last', 1))
+        let isClosed = false
+        void replica.coord.close().then(() => (isClosed = true))
+        await replicas.advance(30_000)
+        assert.ok(isClosed)
+        assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
+      })
+
     it('holds off a successor until a long upload has ended', async () => {
       await using replicas = new ArchivedReplicas()
       const old = await replicas.join()
