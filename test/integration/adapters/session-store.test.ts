@@ -14,7 +14,7 @@ const sessionAt = (now: number, more: object = {}) => ({
 
 interface Session {
   readonly user?: string
-  readonly cookie: { readonly expires: string }
+  readonly cookie: { readonly expires: string; readonly originalMaxAge: number }
 }
 
 /** Promisifies a callback-style call to the store. */
@@ -68,6 +68,28 @@ describe('the web session store', () => {
       assert.equal((await ensemble.until(get(store, '1')))?.user, 'ann')
       await ensemble.advance(2000)
       assert.equal(await ensemble.until(get(store, '1')), undefined)
+    })
+  }
+
+  for (const method of ['set', 'touch'] as const) {
+    test(`does not write or shorten a session on ${method}() if its maxAge only lost a millisecond`, async (ensemble) => {
+      const [a] = ensemble.coords
+      const store = sessionStore(a)
+      const withAge = (originalMaxAge: number): object => ({ cookie: { originalMaxAge }, user: 'ann' })
+      const storedAge = async (): Promise<number> => (await ensemble.until(get(store, '1')))?.cookie.originalMaxAge ?? 0
+      await ensemble.until(call(store, 'set', '1', withAge(hour)))
+      const path = `/sessions/${(await a.getChildren('/sessions')).children[0]}`
+      const { mzxid } = (await a.getData(path)).stat
+      await ensemble.until(call(store, method, '1', withAge(hour - 1)))
+      assert.equal((await a.getData(path)).stat.mzxid, mzxid)
+      await ensemble.advance(1000)
+      await ensemble.until(call(store, method, '1', withAge(hour - 1)))
+      assert.notEqual((await a.getData(path)).stat.mzxid, mzxid)
+      assert.equal(await storedAge(), hour)
+      for (const intended of [hour - 1000, hour - 999, 100, 99]) {
+        await ensemble.until(call(store, method, '1', withAge(intended)))
+        assert.equal(await storedAge(), intended)
+      }
     })
   }
 

@@ -22,6 +22,11 @@ const coord = await joinEnsemble()
 const secret = 'a secret of this test, long enough'
 const maxAge = 3_600_000
 
+// express-session's maxAge shrinks if the clock ticks between two of its calls. Make that happen on every request.
+const wallNow = Date.now
+let ticks = 0
+Date.now = () => wallNow() + (ticks += 1)
+
 async function listenWithExpress(): Promise<string> {
   const app = express()
   const store = sessionStore(coord, { Store: session.Store, path: '/express' })
