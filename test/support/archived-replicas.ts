@@ -59,3 +59,22 @@ export class ArchivedReplicas extends Replicas {
     return { archive }
   }
 }
+
+export const confirm = (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<unknown> =>
+  replicas.until(coord.durably(() => coord.create(path, 1)))
+export const has = async (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<boolean> =>
+  Boolean(await replicas.until(coord.exists(path)))
+export const failPuts = (replicas: ArchivedReplicas, failure: 'rejected' | 'dropped' = 'rejected'): void => {
+  replicas.faultOf = (_, call) => (call === 'put' ? { failure } : undefined)
+}
+export const heal = (replicas: ArchivedReplicas): void => {
+  replicas.faultOf = () => undefined
+}
+
+/** Runs one replica that confirms a write and closes. Returns the lease record that it leaves. */
+export async function writeAndClose(replicas: ArchivedReplicas, path: string): Promise<string | undefined> {
+  const replica = await replicas.join()
+  await confirm(replicas, replica, path)
+  await replicas.close(replica)
+  return replicas.lease.text
+}

@@ -70,15 +70,18 @@ export class ArchiveStore {
   /**
    * While the member closes, repeats a read whose first request is pending, and takes the first result. A slow read
    * needs its long timeout, but the last upload waits for these reads, and a lost request would outlast `close()`.
+   * The interval grows, because the repetitions of a slow read occupy connections that the upload needs.
    */
   async #callHedged<T>(ms: number, signal: AbortSignal, call: StoreCall<T>): Promise<T> {
     signal.throwIfAborted()
     const race = new AbortController()
     const release = onAbort(signal, () => race.abort(signal.reason))
     const repeat = async (resolve: (result: T) => void): Promise<void> => {
-      while (!race.signal.aborted) {
-        await sleep(this.#clock, smallRequestMs, race.signal)
-        if (this.isClosing) this.#call(smallRequestMs, race.signal, call).then(resolve, () => {})
+      for (let requests = 1; !race.signal.aborted; ) {
+        await sleep(this.#clock, requests * smallRequestMs, race.signal)
+        if (!this.isClosing) continue
+        requests += 1
+        this.#call(ms, race.signal, call).then(resolve, () => {})
       }
     }
     try {

@@ -5,29 +5,11 @@ import { joinEnsemble } from 'embedded-coord'
 import { epochOf } from '../../../lib/base/zxid.ts'
 import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import { parseListing } from '../../../lib/runtime/archive/layout.ts'
-import { ArchivedReplicas } from '../../support/archived-replicas.ts'
+import { ArchivedReplicas, confirm, failPuts, has, heal, writeAndClose } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'
 
 const ignore = (): void => {}
 const forever = (): Promise<never> => new Promise(ignore)
-const confirm = (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<unknown> =>
-  replicas.until(coord.durably(() => coord.create(path, 1)))
-const has = async (replicas: ArchivedReplicas, { coord }: Replica, path: string): Promise<boolean> =>
-  Boolean(await replicas.until(coord.exists(path)))
-const failPuts = (replicas: ArchivedReplicas, failure: 'rejected' | 'dropped' = 'rejected'): void => {
-  replicas.faultOf = (_, call) => (call === 'put' ? { failure } : undefined)
-}
-const heal = (replicas: ArchivedReplicas): void => {
-  replicas.faultOf = () => undefined
-}
-
-/** Runs one replica that confirms a write and closes. Returns the lease record that it leaves. */
-async function writeAndClose(replicas: ArchivedReplicas, path: string): Promise<string | undefined> {
-  const replica = await replicas.join()
-  await confirm(replicas, replica, path)
-  await replicas.close(replica)
-  return replicas.lease.text
-}
 
 async function expectRefusal(replicas: ArchivedReplicas, reason: RegExp, options = {}): Promise<Replica> {
   const replica = await replicas.start(options)
@@ -125,100 +107,6 @@ describe('the archive', () => {
     const next = await replicas.join()
     assert.ok((await has(replicas, next, '/adopted')) && (await has(replicas, next, '/logged')))
     assert.equal(await replicas.until(new Promise((resolve) => void next.coord.jobs('orders').work(resolve))), 7)
-  })
-
-  describe('a clean stop', () => {
-    async function expectKept(replicas: ArchivedReplicas, replica: Replica): Promise<void> {
-      await replicas.until(replica.coord.create('/last', 1))
-      await replicas.close(replica)
-      heal(replicas)
-      const next = await replicas.join()
-      assert.ok(await has(replicas, next, '/last'))
-      assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
-    }
-
-    it('does not wait for the deletion of earlier ensembles', async () => {
-      await using replicas = new ArchivedReplicas()
-      const first = await replicas.join()
-      for (let count = 0; count < 20; count += 1) await confirm(replicas, first, `/${count}`)
-      await replicas.close(first)
-      replicas.faultOf = (_, call) => (call === 'delete' ? { requestMs: 5000 } : undefined)
-      await writeAndClose(replicas, '/second')
-      const third = await replicas.join()
-      await confirm(replicas, third, '/third')
-      assert.ok(replicas.names.filter((name) => name.includes(`/${first.coord.member.clusterId}/0`)).length > 15)
-      await expectKept(replicas, third)
-    })
-
-    for (const when of ['before', 'after'])
-      it(`keeps the last writes if listings become slow ${when} the first upload`, async () => {
-        await using replicas = new ArchivedReplicas()
-        const replica = await replicas.start()
-        if (when === 'after') await replicas.until(replica.coord.ready()).then(() => confirm(replicas, replica, '/a'))
-        else await replicas.waitFor(() => replicas.lease.text?.includes('"bid"') === true)
-        const isLeading = (): boolean => replicas.record.cluster !== ''
-        replicas.faultOf = (_, call) => (call === 'list' && isLeading() ? { replyMs: 14_000 } : undefined)
-        await replicas.until(replica.coord.ready())
-        await expectKept(replicas, replica)
-      })
-
-    for (const lost of ['list', 'get'] as const)
-      it(`keeps the last writes if a ${lost} request was lost in an outage that has ended`, async () => {
-        await using replicas = new ArchivedReplicas()
-        const replica = await replicas.join()
-        await confirm(replicas, replica, '/first')
-        let isLost = false
-        replicas.faultOf = (_, call) => {
-          isLost ||= call === lost
-          return call === 'put' || call === lost ? { failure: 'dropped' } : undefined
-        }
-        await replicas.until(replica.coord.create('/last', 1))
-        await replicas.waitFor(() => isLost)
-        heal(replicas)
-        await replicas.close(replica)
-        assert.ok(await has(replicas, await replicas.join(), '/last'))
-      })
-
-    it('keeps the last writes if an upload of the largest size was lost in an outage that has ended', async () => {
-      await using replicas = new ArchivedReplicas()
-      const replica = await replicas.join()
-      await confirm(replicas, replica, '/first')
-      let puts = 0
-      replicas.faultOf = (_, call) => (call === 'put' && ++puts <= 2 ? { failure: 'dropped' } : undefined)
-      const writes = Array.from({ length: 32 }, () => replica.coord.setData('/first', 'x'.repeat(128 * 1024 - 200)))
-      await replicas.until(Promise.all([...writes, replica.coord.create('/last', 1)]))
-      await replicas.waitFor(() => puts === 2)
-      await replicas.close(replica)
-      assert.ok(await has(replicas, await replicas.join(), '/last'))
-    })
-
-    for (const failure of ['rejected', 'dropped'] as const)
-      it(`gives up with a warning within the manual's 30 s if every upload is ${failure}`, async () => {
-        await using replicas = new ArchivedReplicas()
-        const replica = await replicas.join()
-        await confirm(replicas, replica, '/first')
-        failPuts(replicas, failure)
-        await replicas.until(replica.coord.create('/last', 1))
-        let isClosed = false
-        void replica.coord.close().then(() => (isClosed = true))
-        await replicas.advance(30_000)
-        assert.ok(isClosed)
-        assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
-      })
-
-    it('holds off a successor until a long upload has ended', async () => {
-      await using replicas = new ArchivedReplicas()
-      const old = await replicas.join()
-      await confirm(replicas, old, '/first')
-      replicas.faultOf = (_, call) => (call === 'put' ? { requestMs: 2800 } : undefined)
-      for (let count = 0; count < 20; count += 1) await replicas.until(old.coord.setData('/first', 'x'.repeat(1e6)))
-      await replicas.until(old.coord.create('/last', 1))
-      const closing = old.coord.close()
-      await replicas.advance(500)
-      const next = await replicas.join()
-      await replicas.until(closing)
-      assert.ok(await has(replicas, next, '/last'))
-    })
   })
 
   describe('durably', () => {

@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict'
+import { ArchivedReplicas, confirm, failPuts, has, heal, writeAndClose } from '../../support/archived-replicas.ts'
+import type { Replica } from '../../support/replicas.ts'
+
+describe('a clean stop with an archive', () => {
+  async function expectKept(replicas: ArchivedReplicas, replica: Replica): Promise<void> {
+    await replicas.until(replica.coord.create('/last', 1))
+    await replicas.close(replica)
+    heal(replicas)
+    const next = await replicas.join()
+    assert.ok(await has(replicas, next, '/last'))
+    assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
+  }
+
+  it('does not wait for the deletion of earlier ensembles', async () => {
+    await using replicas = new ArchivedReplicas()
+    const first = await replicas.join()
+    for (let count = 0; count < 20; count += 1) await confirm(replicas, first, `/${count}`)
+    await replicas.close(first)
+    replicas.faultOf = (_, call) => (call === 'delete' ? { requestMs: 5000 } : undefined)
+    await writeAndClose(replicas, '/second')
+    const third = await replicas.join()
+    await confirm(replicas, third, '/third')
+    assert.ok(replicas.names.filter((name) => name.includes(`/${first.coord.member.clusterId}/0`)).length > 15)
+    await expectKept(replicas, third)
+  })
+
+  for (const when of ['before', 'after'])
+    it(`keeps the last writes if listings become slow ${when} the first upload`, async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await replicas.start()
+      if (when === 'after') await replicas.until(replica.coord.ready()).then(() => confirm(replicas, replica, '/a'))
+      else await replicas.waitFor(() => replicas.lease.text?.includes('"bid"') === true)
+      const isLeading = (): boolean => replicas.record.cluster !== ''
+      replicas.faultOf = (_, call) => (call === 'list' && isLeading() ? { replyMs: 14_000 } : undefined)
+      await replicas.until(replica.coord.ready())
+      await expectKept(replicas, replica)
+    })
+
+  for (const lost of ['list', 'get'] as const)
+    it(`keeps the last writes if a ${lost} request was lost in an outage that has ended`, async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await replicas.join()
+      await confirm(replicas, replica, '/first')
+      let isLost = false
+      replicas.faultOf = (_, call) => {
+        isLost ||= call === lost
+        return call === 'put' || call === lost ? { failure: 'dropped' } : undefined
+      }
+      await replicas.until(replica.coord.create('/last', 1))
+      await replicas.waitFor(() => isLost)
+      heal(replicas)
+      await replicas.close(replica)
+      assert.ok(await has(replicas, await replicas.join(), '/last'))
+    })
+
+  /** Returns a replica whose upload of the largest size has just been lost. Later uploads take `requestMs`. */
+  async function loseLargestUpload(replicas: ArchivedReplicas, requestMs: number): Promise<Replica> {
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    let puts = 0
+    replicas.faultOf = (_, call) =>
+      call !== 'put' ? undefined : ++puts <= 2 ? { failure: 'dropped' } : { requestMs: puts === 3 ? requestMs : 10 }
+    const writes = Array.from({ length: 32 }, () => replica.coord.setData('/first', 'x'.repeat(128 * 1024 - 200)))
+    await replicas.until(Promise.all([...writes, replica.coord.create('/last', 1)]))
+    await replicas.waitFor(() => puts === 2)
+    return replica
+  }
+
+  for (const requestMs of [10, 10_000])
+    it(`keeps the last writes if an upload of the largest size was lost, and its repetition takes ${requestMs} ms`, async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await loseLargestUpload(replicas, requestMs)
+      await replicas.close(replica)
+      assert.doesNotMatch(replica.warnings.join(), /closing with writes/)
+      assert.ok(await has(replicas, await replicas.join(), '/last'))
+    })
+
+  it('holds off a successor while it repeats a lost upload', async () => {
+    await using replicas = new ArchivedReplicas()
+    const closing = (await loseLargestUpload(replicas, 10)).coord.close()
+    await replicas.advance(200)
+    const next = await replicas.join()
+    await replicas.until(closing)
+    assert.ok(await has(replicas, next, '/last'))
+  })
+
+  it('keeps the last writes if a listing was lost, and its repetition is slow', async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    let isLost = false
+    replicas.faultOf = (_, call) => {
+      isLost ||= call === 'list'
+      return { failure: 'dropped' }
+    }
+    await replicas.until(replica.coord.create('/last', 1))
+    await replicas.waitFor(() => isLost)
+    replicas.faultOf = (_, call) => (call === 'list' ? { replyMs: 5000 } : undefined)
+    await replicas.close(replica)
+    heal(replicas)
+    assert.ok(await has(replicas, await replicas.join(), '/last'))
+  })
+
+  it('does not fill a pool of two connections with repeated listings', async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    failPuts(replicas)
+    await replicas.until(replica.coord.create('/last', 1))
+    await replicas.waitFor(() => replica.warnings.length > 0)
+    // As in PostgreSQL, an aborted query keeps its connection.
+    let freeAt: readonly [number, number] = [0, 0]
+    replicas.faultOf = (_, call) => {
+      const endsAt = Math.max(replicas.now, Math.min(...freeAt)) + (call === 'list' ? 12_000 : 20)
+      freeAt = [Math.max(...freeAt), endsAt]
+      return { requestMs: endsAt - replicas.now }
+    }
+    await replicas.close(replica)
+    heal(replicas)
+    assert.ok(await has(replicas, await replicas.join(), '/last'))
+  })
+
+  it('gives up if it no longer leads and the store rejects only a part of its snapshot', async () => {
+    await using replicas = new ArchivedReplicas()
+    replicas.faultOf = (_, call, name) =>
+      call === 'put' && name.includes('.head.') ? { failure: 'rejected' } : undefined
+    const replica = await replicas.join()
+    await replicas.until(replica.coord.create('/last', 1))
+    replicas.cutFromLease(replica)
+    await replicas.waitFor(() => replica.coord.member.role !== 'leader')
+    await replicas.advance(2000)
+    let isClosed = false
+    void replica.coord.close({ timeoutMs: 1000 }).then(() => (isClosed = true))
+    await replicas.advance(31_000)
+    heal(replicas)
+    assert.ok(isClosed)
+    assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
+  })
+
+  for (const failure of ['rejected', 'dropped'] as const)
+    it(`gives up with a warning within the manual's 30 s if every upload is ${failure}`, async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await replicas.join()
+      await confirm(replicas, replica, '/first')
+      failPuts(replicas, failure)
+      await replicas.until(replica.coord.create('/last', 1))
+      let isClosed = false
+      void replica.coord.close().then(() => (isClosed = true))
+      await replicas.advance(30_000)
+      assert.ok(isClosed)
+      assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
+    })
+
+  it('holds off a successor until a long upload has ended', async () => {
+    await using replicas = new ArchivedReplicas()
+    const old = await replicas.join()
+    await confirm(replicas, old, '/first')
+    replicas.faultOf = (_, call) => (call === 'put' ? { requestMs: 2800 } : undefined)
+    for (let count = 0; count < 20; count += 1) await replicas.until(old.coord.setData('/first', 'x'.repeat(1e6)))
+    await replicas.until(old.coord.create('/last', 1))
+    const closing = old.coord.close()
+    await replicas.advance(500)
+    const next = await replicas.join()
+    await replicas.until(closing)
+    assert.ok(await has(replicas, next, '/last'))
+  })
+})
