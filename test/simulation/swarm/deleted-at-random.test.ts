@@ -96,7 +96,8 @@ async function deletionsOf(client: Client<string>, random: Random): Promise<read
 }
 
 describe('queues and task workers under random node deletions', () => {
-  for (let seed = 1; seed <= seeds / 2; seed += 1) {
+  // Only about one seed in three lets a consumer finish an item that another one has already finished.
+  for (let seed = 1; seed <= seeds * 5; seed += 1) {
     it(`complete all work, and never complete a queue item twice (seed ${seed})`, async () => {
       const random = new Random(seed, 'deletions')
       await using ensemble = await createTestEnsemble({ size: 3, seed, valueEncoding: 'utf8' })

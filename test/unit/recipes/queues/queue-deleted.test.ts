@@ -53,6 +53,18 @@ describe('a queue item', () => {
     await ensemble.until(second.done())
   })
 
+  test('cannot be completed by a lagging consumer after another one has completed it', async (ensemble) => {
+    const [late, other] = await lateFollower(ensemble)
+    await ensemble.until(late.queue('/jobs').put('work'))
+    const first = await ensemble.until(late.queue('/jobs').take())
+    await ensemble.until(other.delete(first.path))
+    await ensemble.until(other.delete('/jobs/taken', { recursive: true }))
+    const second = await ensemble.until(other.queue('/jobs').take())
+    await ensemble.until(second.done())
+    assert.equal(first.held, true)
+    await rejectsWith('COORD_LOCK_LOST', ensemble.until(first.done()))
+  })
+
   test('is redelivered if it is released after the `taken` parent node was deleted', async (ensemble) => {
     const [a, b, c] = ensemble.coords
     await ensemble.until(a.queue('/jobs').put('work'))
