@@ -1,6 +1,6 @@
 /** Opens a client with its own session, for locks, watches and other state that must last as long as the command. */
 import { hostname } from 'node:os'
-import { codecOf, type ValueCodec } from '../../lib/api/values.ts'
+import { codecOf, type ValueCodec } from '../../lib/api/values/values.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { Client, RenewingSession } from '../../lib/coord/client.ts'
 import type { Clock } from '../../lib/ports/clock.ts'

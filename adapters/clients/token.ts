@@ -1,6 +1,7 @@
 /** Resolves the `token` option of `connect` to the token that the client presents on each connection. */
-import { atMost } from '../../lib/api/at-most.ts'
-import { textOf } from '../../lib/api/checks.ts'
+
+import { textOf } from '../../lib/api/options/checks.ts'
+import { atMost } from '../../lib/api/waiting/at-most.ts'
 import { type CoordError, messageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
 

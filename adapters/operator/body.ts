@@ -1,6 +1,6 @@
 /** Reads a request's JSON body, from the stream or from the result of the application's body parser. */
 import type { IncomingMessage } from 'node:http'
-import { isObject } from '../../lib/api/checks.ts'
+import { isObject } from '../../lib/api/options/checks.ts'
 import { HttpError } from './http-error.ts'
 
 /** The maximum body size. It fits a 1 MiB value in which every character needs a six-byte JSON escape. */

@@ -5,7 +5,7 @@
  * path, with or without a trailing slash, and whether or not the application's router strips the prefix.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkOptions, namesOf } from '../../lib/api/checks.ts'
+import { checkOptions, namesOf } from '../../lib/api/options/checks.ts'
 import type { Coord } from '../../lib/coord/coord.ts'
 import { clockOf, operatorCallOf, type ValueOptions } from '../../lib/operator/index.ts'
 import { ResponseCache } from '../http-shared/response-cache.ts'

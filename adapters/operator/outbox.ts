@@ -1,11 +1,11 @@
 /**
  * Sends the dashboard's responses with backpressure, so that memory stays bounded with many or slow clients. A response
  * is built only when the memory budget allows it. It is then written in chunks, yielding to the event loop between them
- * (lib/api/slices.ts).
+ * (lib/api/events/slices.ts).
  */
 import type { ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import { yieldIfNeeded } from '../../lib/api/slices.ts'
+import { yieldIfNeeded } from '../../lib/api/events/slices.ts'
 import type { Clock } from '../../lib/operator/index.ts'
 import { type Answer, responseHeaders } from './respond.ts'
 

@@ -4,9 +4,9 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Namespace } from 'socket.io'
-import { atMost } from '../../lib/api/at-most.ts'
-import { textOfError, warnOf } from '../../lib/api/emit.ts'
+import { textOfError, warnOf } from '../../lib/api/events/emit.ts'
 import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
+import { atMost } from '../../lib/api/waiting/at-most.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { emitWarning } from '../../lib/base/warnings.ts'

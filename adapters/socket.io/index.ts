@@ -8,9 +8,9 @@
  */
 import type { Namespace, Server } from 'socket.io'
 import type { Adapter } from 'socket.io-adapter'
-import { checkOptions, namesOf, requireCount, requireMs, requirePath, textOf } from '../../lib/api/checks.ts'
-import { asListener } from '../../lib/api/emit.ts'
-import type { RecipeAcl } from '../../lib/api/recipe-acl.ts'
+import { asListener } from '../../lib/api/events/emit.ts'
+import { checkOptions, namesOf, requireCount, requireMs, requirePath, textOf } from '../../lib/api/options/checks.ts'
+import type { RecipeAcl } from '../../lib/api/options/recipe-acl.ts'
 import type { Client } from '../../lib/coord/client.ts'
 import { below } from '../../lib/recipes/common/paths.ts'
 import { Cluster } from './cluster.ts'

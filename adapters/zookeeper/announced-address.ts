@@ -4,7 +4,7 @@
  * from the ensemble, the next gateway that starts deletes the removed member's address.
  */
 import { Session } from '../../lib/api/session.ts'
-import { codecOf } from '../../lib/api/values.ts'
+import { codecOf } from '../../lib/api/values/values.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
 import type { Hosting } from '../../lib/ports/hosting.ts'
 import type { SessionFactory } from '../../lib/ports/session-link.ts'

@@ -6,7 +6,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { hostname, release, type as systemName } from 'node:os'
 import { arch, cwd, version as nodeVersion } from 'node:process'
-import { inSlices } from '../../lib/api/slices.ts'
+import { inSlices } from '../../lib/api/events/slices.ts'
 import type { Hosting, WatchOverview } from '../../lib/ports/hosting.ts'
 import type { ResponseCache } from '../http-shared/response-cache.ts'
 import type { GatewayConnection } from './gateway-connection.ts'

@@ -1,5 +1,5 @@
 /** Performs reads and watch operations on an Apache ZooKeeper ensemble. */
-import { watchKinds } from '../../lib/api/member-watches.ts'
+import { watchKinds } from '../../lib/api/watches/member-watches.ts'
 import type { Zxid } from '../../lib/base/zxid.ts'
 import type {
   CallResult,

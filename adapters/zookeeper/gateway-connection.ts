@@ -10,9 +10,9 @@
  */
 
 import type { Socket } from 'node:net'
-import { PacedQueue } from '../../lib/api/paced-queue.ts'
+import { PacedQueue } from '../../lib/api/events/paced-queue.ts'
+import { turnBudgetOf } from '../../lib/api/events/turn-budget.ts'
 import { numbered } from '../../lib/api/session-calls.ts'
-import { turnBudgetOf } from '../../lib/api/turn-budget.ts'
 import { errorCodes } from '../../lib/base/errors.ts'
 import type { Share } from '../../lib/base/shared-limit.ts'
 import { zxidZero } from '../../lib/base/zxid.ts'

@@ -10,7 +10,7 @@
  * - `wire-connection.ts` is the client side.
  */
 
-export type { ServingCoord as ServedCoord } from '../../lib/api/join-options.ts'
+export type { ServingCoord as ServedCoord } from '../../lib/api/options/join-options.ts'
 export type { AdminOptions } from './admin-server.ts'
 export { type ConnectZooKeeperOptions, connectZooKeeper } from './connect.ts'
 export type { FourLetterWord } from './diagnostics.ts'

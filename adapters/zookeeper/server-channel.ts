@@ -6,7 +6,7 @@
  * Guarantees that ZooKeeper lacks are not emulated. A write in flight when the connection drops fails with
  * COORD_CONNECTION_LOSS, and linearizable reads and event streams fail with COORD_UNIMPLEMENTED.
  */
-import { turnBudgetOf } from '../../lib/api/turn-budget.ts'
+import { turnBudgetOf } from '../../lib/api/events/turn-budget.ts'
 import { queueMicrotask } from '../../lib/base/ambient.ts'
 import { messageOf } from '../../lib/base/errors.ts'
 import { IdQueue } from '../../lib/base/id-queue.ts'

@@ -5,7 +5,7 @@
 
 import { abortNow, onAbort } from '../base/aborts.ts'
 import type { Clock } from '../ports/clock.ts'
-import { whenAborted } from './waiting.ts'
+import { whenAborted } from './waiting/waiting.ts'
 
 /** The two deadlines of a drain, as abort signals. */
 export interface DrainSignals {

@@ -13,7 +13,7 @@ import {
   type QuotaLimits,
   statsPathOf,
 } from '../core/tree/quota.ts'
-import { isObject } from './checks.ts'
+import { isObject } from './options/checks.ts'
 
 export { limitedBy, limitsPathOf, type QuotaLimits }
 

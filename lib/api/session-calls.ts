@@ -3,7 +3,7 @@
  * call to its current session.
  */
 import type { CallResult, NodeRead, NodeReadResult, SessionCall, WatchKind } from '../ports/session-link.ts'
-import type { CallOptions, WatchListener } from './call-options.ts'
+import type { CallOptions, WatchListener } from './options/call-options.ts'
 import type { WaitingReads } from './waiting-reads.ts'
 
 /** A session call before its id is assigned. */

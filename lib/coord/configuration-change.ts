@@ -1,5 +1,5 @@
 /** Validates the argument of `reconfigure` and converts it to a membership request. */
-import { checkOptions, isObject, namesOf, requireSeats } from '../api/checks.ts'
+import { checkOptions, isObject, namesOf, requireSeats } from '../api/options/checks.ts'
 import type { MembershipRequest } from '../runtime/member.ts'
 
 /** A membership change for `coord.reconfigure`. */

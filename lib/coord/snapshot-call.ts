@@ -1,9 +1,10 @@
 /** Argument validation and error handling shared by `exportSnapshot` and `verifySnapshot`. */
-import { checkOptions, textOf } from '../api/checks.ts'
-import { asListener } from '../api/emit.ts'
+
+import { traced } from '../api/errors/traced.ts'
+import { asListener } from '../api/events/emit.ts'
+import { checkOptions, textOf } from '../api/options/checks.ts'
 import { withJson } from '../api/results.ts'
-import { traced } from '../api/traced.ts'
-import { throwIfAborted } from '../api/waiting.ts'
+import { throwIfAborted } from '../api/waiting/waiting.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
 
 export async function snapshotCall(

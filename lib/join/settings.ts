@@ -1,5 +1,5 @@
-import { replaceAfterMsDefault } from '../api/join-option-checks.ts'
-import type { JoinOptions } from '../api/join-options.ts'
+import { replaceAfterMsDefault } from '../api/options/join-option-checks.ts'
+import type { JoinOptions } from '../api/options/join-options.ts'
 import type { CoordParts } from '../coord/coord.ts'
 import { defaultLimits, type MemberLimits } from '../runtime/limits.ts'
 

@@ -2,7 +2,7 @@
  * Records operator actions on locks, recipes and members in the audit log: who acted, when and why. The records have
  * the same format as those of value changes (audit-log.ts), with the JSON-encoded action as the key.
  */
-import { isObject } from '../api/checks.ts'
+import { isObject } from '../api/options/checks.ts'
 import { CoordError, ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
 import { fromJson, isConflict, type RecipeContext, retryAcrossSessions } from '../recipes/common/context.ts'

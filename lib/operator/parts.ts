@@ -1,5 +1,5 @@
 /** Searches, sorts and paginates long lists for operators, without blocking the event loop. */
-import { inSlices } from '../api/slices.ts'
+import { inSlices } from '../api/events/slices.ts'
 import { Heap } from '../base/heap.ts'
 import type { Clock } from '../ports/clock.ts'
 

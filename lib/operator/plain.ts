@@ -2,8 +2,9 @@
  * Converts operator responses, which may contain objects with methods, to plain JSON data. The conversion periodically
  * yields to the event loop, so that long lists do not block other work.
  */
-import { isObject } from '../api/checks.ts'
-import { inSlices } from '../api/slices.ts'
+
+import { inSlices } from '../api/events/slices.ts'
+import { isObject } from '../api/options/checks.ts'
 import type { Clock } from '../ports/clock.ts'
 
 /** Builds the output for each kind of JSON element: a single value, an array or an object. */

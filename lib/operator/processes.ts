@@ -1,5 +1,5 @@
 /** Aggregates sessions, locks and ephemeral nodes by process, because a few processes may own thousands of sessions. */
-import { inSlices, yieldIfNeeded } from '../api/slices.ts'
+import { inSlices, yieldIfNeeded } from '../api/events/slices.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
 import type { Operating } from '../ports/operating.ts'
 import { lockOf, staleness } from './locks.ts'

@@ -1,5 +1,5 @@
 /** Suggests close matches for a name that does not exist. */
-import { isMistyped, isPrefixOf } from '../api/checks.ts'
+import { isMistyped, isPrefixOf } from '../api/options/checks.ts'
 
 const suggestionsMax = 5
 

@@ -1,6 +1,6 @@
 /** Selects the options to pass to the member's thread, and checks that they can be cloned. */
-import { type OptionRule, pickOptions } from '../api/join-option-scopes.ts'
-import type { JoinOptions } from '../api/join-options.ts'
+import { type OptionRule, pickOptions } from '../api/options/join-option-scopes.ts'
+import type { JoinOptions } from '../api/options/join-options.ts'
 
 const staysInMainThread = ({ scope, isRelayed }: OptionRule): boolean => scope === 'client' || isRelayed === true
 

@@ -13,8 +13,8 @@ const here = import.meta.dirname
 const substitutes: ReadonlyMap<string, string> = new Map([
   [resolve(root, 'lib/base/ambient.ts'), 'ambient.ts'],
   [resolve(root, 'lib/base/bytes.ts'), 'bytes.ts'],
-  [resolve(root, 'lib/api/emitter.ts'), 'events.ts'],
-  [resolve(root, 'lib/api/cbor.ts'), 'late-cbor.ts'],
+  [resolve(root, 'lib/api/events/emitter.ts'), 'events.ts'],
+  [resolve(root, 'lib/api/values/cbor.ts'), 'late-cbor.ts'],
 ])
 
 const inBrowsers: Plugin = {

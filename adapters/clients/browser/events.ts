@@ -1,5 +1,5 @@
 /**
- * The browser replacement for `node:events` and lib/api/emitter.ts: the subset of `EventEmitter` that clients and
+ * The browser replacement for `node:events` and lib/api/events/emitter.ts: the subset of `EventEmitter` that clients and
  * recipes expose.
  */
 type Listener = ((...args: unknown[]) => void) & { readonly listener?: Listener }

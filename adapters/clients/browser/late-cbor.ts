@@ -1,13 +1,13 @@
 /**
- * The browser replacement for lib/api/cbor.ts. It loads the CBOR codec lazily, when a client connects with
+ * The browser replacement for lib/api/values/cbor.ts. It loads the CBOR codec lazily, when a client connects with
  * `valueEncoding: 'cbor'`.
  */
-type Cbor = typeof import('../../../lib/api/cbor.ts')
+type Cbor = typeof import('../../../lib/api/values/cbor.ts')
 
 let cbor: Cbor | undefined
 
 export async function loadCbor(): Promise<void> {
-  cbor ??= await import('../../../lib/api/cbor.ts')
+  cbor ??= await import('../../../lib/api/values/cbor.ts')
 }
 
 function loaded(): Cbor {

@@ -3,7 +3,7 @@
  * release request. Third-party ZooKeeper clients write other formats and ignore release requests, except for Curator,
  * which has its own revocation marker.
  */
-import { isObject } from '../../api/checks.ts'
+import { isObject } from '../../api/options/checks.ts'
 import { withJson } from '../../api/results.ts'
 import { fromJson, type RecipeContext, toJson } from './context.ts'
 

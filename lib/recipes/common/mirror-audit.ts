@@ -3,7 +3,7 @@
  * report. A session receives no events for nodes that it may not read, or for ACL changes, so only polling can detect
  * changes made while an ACL denied access. The audit compares stats and transfers no node data.
  */
-import { yieldIfNeeded } from '../../api/slices.ts'
+import { yieldIfNeeded } from '../../api/events/slices.ts'
 import { sleep } from '../../base/sleep.ts'
 import { type DeduplicatedWarning, hasCode, type NodeContent, type RecipeContext, type Stat } from './context.ts'
 

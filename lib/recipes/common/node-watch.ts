@@ -2,7 +2,7 @@
  * Watches one incarnation of a node for as long as a lock or registration depends on it. The member's local replica
  * serves the reads and fires the watch, so no message goes to the leader.
  */
-import type { WatchListener } from '../../api/call-options.ts'
+import type { WatchListener } from '../../api/options/call-options.ts'
 import { abortNow } from '../../base/aborts.ts'
 import { hasCode, hasEnded as isClientOver, type RecipeContext, type RecipeSession } from './context.ts'
 import { backOff, follow } from './waiting.ts'

@@ -2,7 +2,7 @@
  * Helpers for the parent nodes of recipes: creating them on demand, and listing, counting and reading their children.
  */
 
-import type { CreateOptions, WatchListener } from '../../api/call-options.ts'
+import type { CreateOptions, WatchListener } from '../../api/options/call-options.ts'
 import type { MultiReadResult } from '../../api/results.ts'
 import { CoordError } from '../../base/errors.ts'
 import { hasCode, ignoring, type NodeContent, type RecipeContext, type RecipeSession, type Stat } from './context.ts'

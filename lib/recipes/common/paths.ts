@@ -1,6 +1,7 @@
 /** Helpers for node paths and node names. */
-import { textOf } from '../../api/checks.ts'
+
 import { rootUnder } from '../../api/namespace.ts'
+import { textOf } from '../../api/options/checks.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { joinPath as below, nameOf, parentOf } from '../../core/tree/path.ts'
 

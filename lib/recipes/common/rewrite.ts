@@ -2,7 +2,7 @@
  * Compare-and-set writes. A matching version does not prove that a node is unchanged, because a recreated node restarts
  * at version 0. These writes therefore check the node's czxid as well.
  */
-import type { MultiOperation } from '../../api/call-options.ts'
+import type { MultiOperation } from '../../api/options/call-options.ts'
 import { ignoring, type NodeContent, type RecipeSession, type Stat } from './context.ts'
 
 type Read = { readonly version: number; readonly czxid: bigint }

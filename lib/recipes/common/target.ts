@@ -2,8 +2,8 @@
  * Types and helpers for the first argument (`target`) of the standalone recipe functions, which is a client or a
  * session.
  */
-import { checkOptions, namesOf } from '../../api/checks.ts'
-import type { RecipeAcl } from '../../api/recipe-acl.ts'
+import { checkOptions, namesOf } from '../../api/options/checks.ts'
+import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import type { Session } from '../../api/session.ts'
 import type { RecipeContext } from './context.ts'
 

@@ -1,4 +1,4 @@
-import { Emitter } from '../../api/emitter.ts'
+import { Emitter } from '../../api/events/emitter.ts'
 import type { RecipeContext } from './context.ts'
 
 /** @internal The data source of a view, usually a `Mirror`. */

@@ -1,11 +1,11 @@
 /** Concurrency limiting and retry backoff for recipes. */
 
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { PromiseQueue, throwIfAborted } from '../../api/waiting.ts'
+import { PromiseQueue, throwIfAborted } from '../../api/waiting/waiting.ts'
 import { backoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
 
-export { follow, PromiseQueue, throwIfAborted, untilAborted } from '../../api/waiting.ts'
+export { follow, PromiseQueue, throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 
 /** Limits the number of concurrent jobs. Starting thousands of jobs in one turn would block the event loop. */
 export class Limiter {

@@ -2,7 +2,7 @@
  * The JSON format of configuration revisions and rollouts. This file is part of the browser client, so it must not use
  * Node.js APIs.
  */
-import { isObject, namesOf } from '../../api/checks.ts'
+import { isObject, namesOf } from '../../api/options/checks.ts'
 import { base64Of, bytesOfBase64 } from '../../base/bytes.ts'
 import { fromJson, type HandleOptions } from '../common/context.ts'
 import { checkAudience, type RollOutAudience } from './rollout.ts'

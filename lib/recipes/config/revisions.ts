@@ -17,8 +17,8 @@
  * that has not seen the rollout therefore gets a conflict, and finds the rollout when it retries.
  */
 
-import type { MultiOperation } from '../../api/call-options.ts'
-import { requireText } from '../../api/checks.ts'
+import type { MultiOperation } from '../../api/options/call-options.ts'
+import { requireText } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   deleteIfExists,

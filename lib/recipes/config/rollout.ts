@@ -2,7 +2,7 @@
  * Selects the audience of a gradual configuration rollout. Each member hashes its own name, so no coordination is
  * needed. A member that is included at 10 % is still included at 50 %.
  */
-import { textOf } from '../../api/checks.ts'
+import { textOf } from '../../api/options/checks.ts'
 import { stableHash } from '../../base/stable-hash.ts'
 
 /** The members that receive a rollout: the listed members plus a percentage of the rest. */

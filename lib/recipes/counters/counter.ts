@@ -3,7 +3,7 @@
  * czxid that it has read, so updates are never lost.
  */
 
-import { checkOptions, namesOf, textOf } from '../../api/checks.ts'
+import { checkOptions, namesOf, textOf } from '../../api/options/checks.ts'
 import { backoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
 import {

@@ -4,7 +4,7 @@
  * An id generator writes its last reserved id atomically to two nodes: the counter node, which release 0.1.0 reads, and
  * a backup node under a different parent. Ids therefore stay unique even if one of the two nodes is deleted.
  */
-import type { ReadOptions } from '../../api/call-options.ts'
+import type { ReadOptions } from '../../api/options/call-options.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   fromJson,

@@ -3,7 +3,7 @@
  * one process would each read every change.
  */
 import { withJson } from '../../api/results.ts'
-import { decodeValue } from '../../api/values.ts'
+import { decodeValue } from '../../api/values/values.ts'
 import type { RecipeContext } from '../common/context.ts'
 import { Mirror, type MirrorChange, type MirrorNode } from '../common/mirror.ts'
 import { nameOf } from '../common/paths.ts'

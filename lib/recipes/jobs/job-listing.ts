@@ -1,5 +1,5 @@
 /** Reads a queue's jobs page by page, for `jobs.list()`, `jobs.failed()` and the operator's lists. */
-import { isShortPath } from '../../api/size-limits.ts'
+import { isShortPath } from '../../api/values/size-limits.ts'
 import { bytesOfBase64 } from '../../base/bytes.ts'
 import { indefiniteMs } from '../../core/jobs/run-record.ts'
 import { fromJson, type NodeContent, type RecipeSession } from '../common/context.ts'

@@ -1,6 +1,7 @@
 /** Stores the error of a failed step, and rebuilds it so that every run of the job sees the same error. */
-import { isObject } from '../../api/checks.ts'
-import { textOfError } from '../../api/error-text.ts'
+
+import { textOfError } from '../../api/errors/error-text.ts'
+import { isObject } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
 import { fromJson, toJson } from '../common/context.ts'
 import { decodedName } from '../common/paths.ts'

@@ -1,7 +1,7 @@
 /** One execution of a step's function. */
 import { setMaxListeners } from 'node:events'
-import { textOfError } from '../../api/error-text.ts'
-import { encodeValue } from '../../api/values.ts'
+import { textOfError } from '../../api/errors/error-text.ts'
+import { encodeValue } from '../../api/values/values.ts'
 import type { MultiOperation } from '../../api/znodes.ts'
 import { absolutePath } from '../common/paths.ts'
 import { valueBytesMax } from './jobs-tree.ts'

@@ -22,8 +22,8 @@
  * 5. Replaying a recorded call cannot fail because its arguments have changed: `step`, `wait` and `child` evaluate
  *    their arguments only if the call is not recorded.
  */
-import { warnOf } from '../../api/emit.ts'
-import type { ValueCodec } from '../../api/values.ts'
+import { warnOf } from '../../api/events/emit.ts'
+import type { ValueCodec } from '../../api/values/values.ts'
 import { queueMicrotask } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import { type Suspension, waitsForMax } from '../../core/jobs/run-record.ts'

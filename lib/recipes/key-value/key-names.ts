@@ -2,7 +2,7 @@
  * Converts between keys, which may be any string, and node names. The encoding is percent-encoding that leaves
  * printable ASCII readable, so operators see `user:42` in the tree. It is part of the stored format.
  */
-import { textOf } from '../../api/checks.ts'
+import { textOf } from '../../api/options/checks.ts'
 
 /** The parent znode of all key-value stores, relative to the client's namespace. */
 export const storesPath = '/key-value'

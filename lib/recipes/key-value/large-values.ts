@@ -3,7 +3,7 @@
  * in advance and sends them as `expected`, so the response only has to confirm them. If a value has changed in the
  * meantime, the state machine returns it or stops there, so later commands never overtake the command.
  */
-import { valuesReadMax } from '../../api/size-limits.ts'
+import { valuesReadMax } from '../../api/values/size-limits.ts'
 import {
   actions,
   commandsMax,

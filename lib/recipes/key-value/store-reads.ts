@@ -2,9 +2,10 @@
  * Batches a client's reads from one key-value store, and tracks the unsettled reads by key, so that a later write to
  * the same key cannot overtake them (store-calls.ts).
  */
-import { atMost } from '../../api/at-most.ts'
+
 import { hasKeyValue } from '../../api/recipe-context.ts'
-import { valuesReadMax } from '../../api/size-limits.ts'
+import { valuesReadMax } from '../../api/values/size-limits.ts'
+import { atMost } from '../../api/waiting/at-most.ts'
 import type { ChildValue, Consistency } from '../../ports/session-link.ts'
 import { type RecipeContext, retryAcrossSessions } from '../common/context.ts'
 import { requireKeyValue } from './support.ts'

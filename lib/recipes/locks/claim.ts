@@ -3,8 +3,8 @@
  * run a job in a single process: every process claims a key made of the job's name and scheduled time, and only the
  * winner runs the job.
  */
-import { checkOptions, namesOf, requireKeptMs } from '../../api/checks.ts'
-import type { RecipeAcl } from '../../api/recipe-acl.ts'
+import { checkOptions, namesOf, requireKeptMs } from '../../api/options/checks.ts'
+import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { ignoring, openSession } from '../common/context.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { createIn } from '../common/parents.ts'

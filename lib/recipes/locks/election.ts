@@ -7,12 +7,12 @@
  * another process leads.
  */
 
-import { checkOptions, namesOf, textOf } from '../../api/checks.ts'
-import { emitFailure, emitSafely } from '../../api/emit.ts'
-import { Emitter } from '../../api/emitter.ts'
-import type { RecipeAcl } from '../../api/recipe-acl.ts'
+import { emitFailure, emitSafely } from '../../api/events/emit.ts'
+import { Emitter } from '../../api/events/emitter.ts'
+import { checkOptions, namesOf, textOf } from '../../api/options/checks.ts'
+import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { withJson } from '../../api/results.ts'
-import type { AnyValue } from '../../api/values.ts'
+import type { AnyValue } from '../../api/values/values.ts'
 import { abortNow } from '../../base/aborts.ts'
 import { nextBackoffMs } from '../../base/backoff.ts'
 import { base64Of, bytesOfBase64 } from '../../base/bytes.ts'

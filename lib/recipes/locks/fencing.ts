@@ -4,7 +4,7 @@
  *
  * Writes to znodes need no helper: use `multi(operations, { ifHeld: lock })`.
  */
-import { textOf } from '../../api/checks.ts'
+import { textOf } from '../../api/options/checks.ts'
 import type { Held } from './held.ts'
 
 /** SQL fragments that fence an update: `UPDATE … SET balance = ?, ${set} WHERE id = ? AND ${where}`. */

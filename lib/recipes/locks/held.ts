@@ -11,9 +11,9 @@
  */
 
 import { setMaxListeners } from 'node:events'
-import { textOf } from '../../api/checks.ts'
+import { yieldIfNeeded } from '../../api/events/slices.ts'
 import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
-import { yieldIfNeeded } from '../../api/slices.ts'
+import { textOf } from '../../api/options/checks.ts'
 import { onAbort } from '../../base/aborts.ts'
 import { inContext, queueMicrotask } from '../../base/ambient.ts'
 import { callListener } from '../../base/call-listener.ts'

@@ -1,6 +1,6 @@
 /** Lists the holders and waiters of a lock, semaphore or election, and sends release requests to the holders. */
 
-import { checkOptions, namesOf, requireText } from '../../api/checks.ts'
+import { checkOptions, namesOf, requireText } from '../../api/options/checks.ts'
 import { isMissingNode, withJson } from '../../api/results.ts'
 import {
   findNow,

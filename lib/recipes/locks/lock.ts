@@ -10,9 +10,9 @@
  * lock instead.
  */
 
-import { checkOptions, namesOf, requireFlag, textOf } from '../../api/checks.ts'
-import type { RecipeAcl } from '../../api/recipe-acl.ts'
-import { withDeadline } from '../../api/waiting.ts'
+import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/checks.ts'
+import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
+import { withDeadline } from '../../api/waiting/waiting.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'

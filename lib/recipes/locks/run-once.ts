@@ -5,8 +5,8 @@
  * Under `/once/<URI-encoded key>`, a lock selects the process, and the node `done` records success. `done` is created
  * in a transaction that is fenced by the lock, so every later holder of the lock sees it.
  */
-import { checkOptions, namesOf, requireKeptMs, textOf } from '../../api/checks.ts'
-import type { RecipeAcl } from '../../api/recipe-acl.ts'
+import { checkOptions, namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
+import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import {
   fromJson,
   type HandleOptions,

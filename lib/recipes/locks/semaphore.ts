@@ -10,7 +10,7 @@
  * only one process. Each process uses its own `permits` value until `resize` stores a value for all of them. Shrinking
  * the semaphore does not revoke leases; it only blocks new leases.
  */
-import { checkOptions, namesOf, requireCount } from '../../api/checks.ts'
+import { checkOptions, namesOf, requireCount } from '../../api/options/checks.ts'
 import {
   fromJson,
   type HandleOptions,

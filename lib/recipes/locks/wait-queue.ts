@@ -2,7 +2,7 @@
  * A FIFO wait queue of ephemeral sequential nodes. Each waiter watches only its nearest blocking predecessor, which
  * avoids the herd effect. In locks and elections, the waiter at the head of the queue is the holder (held.ts).
  */
-import type { MultiOperation, MultiOptions } from '../../api/call-options.ts'
+import type { MultiOperation, MultiOptions } from '../../api/options/call-options.ts'
 import { sleep } from '../../base/sleep.ts'
 import {
   deleteOwn,

@@ -1,6 +1,7 @@
 /** The handle that a consumer uses to complete or release a queue item that it has taken. */
-import { checkOptions } from '../../api/checks.ts'
+
 import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
+import { checkOptions } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   consumerContextOf,

@@ -12,8 +12,8 @@
  * Each `put` call wakes only one waiting consumer. All parent nodes are container nodes, which the ensemble deletes
  * some time after they become empty.
  */
-import { checkOptions, namesOf, textOf } from '../../api/checks.ts'
-import { decodeValue, encodeValue } from '../../api/values.ts'
+import { checkOptions, namesOf, textOf } from '../../api/options/checks.ts'
+import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import {
   consumerContextOf,
   findNow,

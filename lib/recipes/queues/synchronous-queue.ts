@@ -8,7 +8,7 @@
  *
  * An offer that disappears without a receipt was deleted externally, and the producer offers the value again.
  */
-import { decodeValue, encodeValue } from '../../api/values.ts'
+import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   consumerContextOf,

@@ -5,7 +5,7 @@
  * A process takes permits in batches called grants. The permits of the last grant are valid for `validMs` after the
  * node's mtime. Older grants are merged into time slices to keep the node small.
  */
-import { isObject } from '../../api/checks.ts'
+import { isObject } from '../../api/options/checks.ts'
 import { fromJson, toJson } from '../common/context.ts'
 
 /** The number of permits used during a time range. */

@@ -4,7 +4,7 @@
  */
 
 import type { DecisionAnswer, DecisionRequest } from '../../api/recipe-context.ts'
-import { requireShortPath } from '../../api/size-limits.ts'
+import { requireShortPath } from '../../api/values/size-limits.ts'
 import { CoordError } from '../../base/errors.ts'
 import { sleep } from '../../base/sleep.ts'
 import type { Timer } from '../../ports/clock.ts'

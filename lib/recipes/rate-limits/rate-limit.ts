@@ -2,7 +2,7 @@
  * The rate limit recipe: a number of permits per key and period, shared by all processes. The state machine grants or
  * denies each call (limit-calls.ts).
  */
-import { checkOptions, isObject, namesOf, requireCount, textOf } from '../../api/checks.ts'
+import { checkOptions, isObject, namesOf, requireCount, textOf } from '../../api/options/checks.ts'
 import { canDecide } from '../../api/recipe-context.ts'
 import {
   type HandleOptions,

@@ -1,5 +1,5 @@
 /** Process warnings about schedules: throttled warnings about skipped runs, and warnings about duplicate schedules. */
-import { warnOf } from '../../api/emit.ts'
+import { warnOf } from '../../api/events/emit.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RecipeContext, RecipeSession } from '../common/context.ts'
 

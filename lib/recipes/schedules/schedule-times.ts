@@ -3,7 +3,7 @@
  * into the past it reaches.
  */
 import { Cron } from 'croner'
-import { checkOptions, isObject, textOf } from '../../api/checks.ts'
+import { checkOptions, isObject, textOf } from '../../api/options/checks.ts'
 import { rejectAwsDialect } from './cron-dialects.ts'
 
 /**

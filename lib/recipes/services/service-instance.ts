@@ -1,5 +1,5 @@
 /** The types and validation of service instances, as registered by providers and read by consumers. */
-import { isObject, textOf } from '../../api/checks.ts'
+import { isObject, textOf } from '../../api/options/checks.ts'
 import { fromJson } from '../common/context.ts'
 import type { Candidate } from './balancing.ts'
 

@@ -1,6 +1,7 @@
 /** The consumer side of the service registry: a live copy of a service's instances, with local load balancing. */
-import { checkOptions, namesOf } from '../../api/checks.ts'
-import { emitSafely } from '../../api/emit.ts'
+
+import { emitSafely } from '../../api/events/emit.ts'
+import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import { callListener } from '../../base/call-listener.ts'
 import { CoordError } from '../../base/errors.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'

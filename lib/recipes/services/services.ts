@@ -3,7 +3,7 @@
  * `/services/<name>`, which is recreated after session expiry. A consumer watches the service and picks instances from
  * a local copy, without a round trip.
  */
-import { checkOptions, namesOf } from '../../api/checks.ts'
+import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   fromJson,

@@ -4,8 +4,8 @@
  * election node. After a failover, the new master rebuilds its state from the tree.
  */
 
-import type { MultiOperation } from '../../api/call-options.ts'
-import { inSlices, yieldIfNeeded } from '../../api/slices.ts'
+import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
+import type { MultiOperation } from '../../api/options/call-options.ts'
 import { abortNow } from '../../base/aborts.ts'
 import { sleep } from '../../base/sleep.ts'
 import {

@@ -4,7 +4,7 @@
  * unassigned tasks are assigned. The planner has no clock and no session. The master requests planned writes, commits
  * them, and reports the writes that were rejected.
  */
-import type { MultiOperation } from '../../api/call-options.ts'
+import type { MultiOperation } from '../../api/options/call-options.ts'
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
 import type { MirrorChange } from '../common/mirror.ts'
 import { below } from '../common/paths.ts'

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { toCbor } from '../../../lib/api/cbor.ts'
+import { toCbor } from '../../../lib/api/values/cbor.ts'
 
 describe('a leading U+FEFF in nested CBOR strings and keys', () => {
   const bytes = Uint8Array.of(0xef, 0xbb, 0xbf, ...new Uint8Array(100))
@@ -20,7 +20,7 @@ describe('a leading U+FEFF in nested CBOR strings and keys', () => {
     it(`survives decoding ${title} the native addon`, () => {
       const program = `${preamble}
         import { buffer } from 'node:stream/consumers'
-        import { fromCbor, toCbor } from '${new URL('../../../lib/api/cbor.ts', import.meta.url).href}'
+        import { fromCbor, toCbor } from '${new URL('../../../lib/api/values/cbor.ts', import.meta.url).href}'
         process.stdout.write(toCbor(fromCbor(await buffer(process.stdin))))`
       const args = ['--import', 'tsx', '--input-type=module', '--eval', program]
       assert.ok(execFileSync(process.execPath, args, { input }).equals(input), 'the value has changed')

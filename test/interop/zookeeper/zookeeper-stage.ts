@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connectZooKeeper } from '../../../adapters/zookeeper/index.ts'
-import type { ValueEncoding, ValueOf } from '../../../lib/api/values.ts'
+import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import { ZkClient } from '../../integration/adapters/zookeeper/zk-client.ts'
 import type { Clients, OpenStage, RealTimeOptions, Stage, StageOptions } from '../../unit/recipes/stage.ts'

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { dataBytesMax, errorCodes } from 'embedded-coord'
-import { joinOptionNames } from '../../../lib/api/join-option-scopes.ts'
+import { joinOptionNames } from '../../../lib/api/options/join-option-scopes.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { pages, root, textOf } from './pages.ts'
 

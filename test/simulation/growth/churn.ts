@@ -3,7 +3,7 @@
  * which all members share. The virtual clock lets job results, permits and empty containers expire.
  */
 import { getHeapSpaceStatistics } from 'node:v8'
-import { codecOf } from '../../../lib/api/values.ts'
+import { codecOf } from '../../../lib/api/values/values.ts'
 import { Client, RenewingSession } from '../../../lib/coord/client.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { topic } from '../../../lib/recipes/functions.ts'

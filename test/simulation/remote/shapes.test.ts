@@ -4,7 +4,7 @@
  * finish their work. The lock must never have two holders. `SEEDS=500 START=1` runs more seeds.
  */
 import assert from 'node:assert/strict'
-import type { JoinOptions } from '../../../lib/api/join-options.ts'
+import type { JoinOptions } from '../../../lib/api/options/join-options.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'
 import { fullGrant } from '../../../lib/remote/server/grant.ts'

@@ -3,7 +3,7 @@
  * the corresponding check.
  */
 import assert from 'node:assert/strict'
-import type { StreamedEvent } from '../../../lib/api/watch.ts'
+import type { StreamedEvent } from '../../../lib/api/watches/watch.ts'
 import { checkHistory, checks } from './checks/index.ts'
 import { type Call, type Entry, emptyHistory, type Final, type History, type Request, type Watch } from './history.ts'
 import { ModelEnsemble } from './model/ensemble.ts'

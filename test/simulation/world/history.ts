@@ -2,7 +2,7 @@
  * The history of a run, as plain values for the checks. Each observation has an `order`: its position in the global
  * sequence of events, which represents real time.
  */
-import type { StreamedEvent } from '../../../lib/api/watch.ts'
+import type { StreamedEvent } from '../../../lib/api/watches/watch.ts'
 import type { PublishConfiguration, RequestResult, TreeChange, TreeRequest } from '../../../lib/core/tree/operation.ts'
 import type { CallResult, SessionCall, WatchEvent } from '../../../lib/ports/session-link.ts'
 

@@ -2,7 +2,7 @@
  * Records the history of a run. It passively observes each member (applied entries, served sessions) and each session
  * link (calls and replies). Workloads register their own calls with `perform`.
  */
-import type { StreamedEvent } from '../../../lib/api/watch.ts'
+import type { StreamedEvent } from '../../../lib/api/watches/watch.ts'
 import type { Applied } from '../../../lib/core/tree/operation.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type {

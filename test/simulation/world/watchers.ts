@@ -3,7 +3,7 @@
  * receive.
  */
 
-import type { Watch } from '../../../lib/api/watch.ts'
+import type { Watch } from '../../../lib/api/watches/watch.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
 import type { Stretch } from './history.ts'

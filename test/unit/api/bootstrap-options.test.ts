@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { checkJoinOptions } from '../../../lib/api/join-option-checks.ts'
-import type { JoinOptions } from '../../../lib/api/join-options.ts'
+import { checkJoinOptions } from '../../../lib/api/options/join-option-checks.ts'
+import type { JoinOptions } from '../../../lib/api/options/join-options.ts'
 
 const bootstrap = { description: 'a test lease', read: async () => undefined, replace: async () => false }
 const valid = { bootstrap, listen: { port: 7400 } }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { runInNewContext } from 'node:vm'
 import { Encoder, Tag } from 'cbor-x'
 import fc from 'fast-check'
-import { fromCbor, toCbor } from '../../../lib/api/cbor.ts'
+import { fromCbor, toCbor } from '../../../lib/api/values/cbor.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 const bytes = fc.uint8Array().map((array) => new Uint8Array(array))

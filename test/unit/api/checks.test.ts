@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { checkOptions } from '../../../lib/api/checks.ts'
+import { checkOptions } from '../../../lib/api/options/checks.ts'
 
 describe('checkOptions', () => {
   const known = ['timeoutMs', 'shared', 'signal']

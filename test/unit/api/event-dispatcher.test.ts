@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { EventDispatcher, type Notification } from '../../../lib/api/event-dispatcher.ts'
-import { holdMsMax, itemsAtOnce, TurnBudget } from '../../../lib/api/turn-budget.ts'
+import { EventDispatcher, type Notification } from '../../../lib/api/events/event-dispatcher.ts'
+import { holdMsMax, itemsAtOnce, TurnBudget } from '../../../lib/api/events/turn-budget.ts'
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { SessionItem } from '../../../lib/ports/session-link.ts'
 import { SystemClock } from '../../../lib/runtime/time/system-clock.ts'

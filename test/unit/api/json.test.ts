@@ -1,6 +1,6 @@
 /** A JSON value either round-trips or causes a TypeError with the path of the offending field. */
 import assert from 'node:assert/strict'
-import { toJsonText } from '../../../lib/api/json.ts'
+import { toJsonText } from '../../../lib/api/values/json.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 class Private {

@@ -1,5 +1,5 @@
 import { Session } from '../../../lib/api/session.ts'
-import { codecOf, type ValueCodec } from '../../../lib/api/values.ts'
+import { codecOf, type ValueCodec } from '../../../lib/api/values/values.ts'
 import type { SessionCall, SessionFactory, SessionItem } from '../../../lib/ports/session-link.ts'
 import { SystemEntropy } from '../../../lib/runtime/system-entropy.ts'
 import { SystemClock } from '../../../lib/runtime/time/system-clock.ts'

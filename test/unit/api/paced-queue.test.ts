@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { PacedQueue } from '../../../lib/api/paced-queue.ts'
-import { holdMsMax, TurnBudget } from '../../../lib/api/turn-budget.ts'
+import { PacedQueue } from '../../../lib/api/events/paced-queue.ts'
+import { holdMsMax, TurnBudget } from '../../../lib/api/events/turn-budget.ts'
 import { uncaughtDuring } from '../../support/uncaught.ts'
 import { ManualClock } from '../runtime/manual-clock.ts'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { reportOutages, reportWaiting, waitListenerOf } from '../../../lib/api/report-waiting.ts'
+import { reportOutages, reportWaiting, waitListenerOf } from '../../../lib/api/waiting/report-waiting.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { warningsDuring } from '../../support/uncaught.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { deflateSync, inflateSync } from 'node:zlib'
-import { textOf } from '../../../lib/api/checks.ts'
+import { textOf } from '../../../lib/api/options/checks.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 /** A value that throws if its bytes are read. */

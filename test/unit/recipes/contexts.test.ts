@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
-import type { ValueCodec } from '../../../lib/api/values.ts'
+import type { ValueCodec } from '../../../lib/api/values/values.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import type { Firing } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'

@@ -4,7 +4,7 @@
  * real time. A test therefore states a condition and a time limit. A real-time stage polls the condition for up to a
  * minute, and shortens plain waits.
  */
-import type { ValueEncoding, ValueOf } from '../../../lib/api/values.ts'
+import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 
 export interface StageOptions<S extends number = number, E extends ValueEncoding = 'view'> {

@@ -1,5 +1,5 @@
 /** The stage for `npm test`: a virtual ensemble whose members act as the clients. */
-import type { ValueEncoding, ValueOf } from '../../../lib/api/values.ts'
+import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { TestEnsemble } from '../../../lib/testing/index.ts'

@@ -2,7 +2,7 @@
  * Tests the grace period: a member restarts with a different state while a lock from its previous state is still held.
  */
 import assert from 'node:assert/strict'
-import type { JoinOptions } from '../../../lib/api/join-options.ts'
+import type { JoinOptions } from '../../../lib/api/options/join-options.ts'
 import type { Endpoint } from '../../../lib/base/endpoint.ts'
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'

@@ -1,5 +1,5 @@
 /** Runs the recipe tests over remote clients. Each client is a process without a member. */
-import type { ValueEncoding, ValueOf } from '../../../lib/api/values.ts'
+import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Clients, OpenStage, Stage, StageOptions } from '../recipes/stage.ts'
 import { Fleet, type RemoteProcess } from './fleet.ts'

@@ -3,7 +3,7 @@
  * with the same clock. `app.pause()` blocks the application's event loop, and reads that the test makes during the
  * pause stand for reads by the blocking code.
  */
-import { codecOf, type ValueCodec } from '../../../lib/api/values.ts'
+import { codecOf, type ValueCodec } from '../../../lib/api/values/values.ts'
 import { Client, RenewingSession } from '../../../lib/coord/client.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
 import type { Channel, ChannelHandlers } from '../../../lib/remote/protocol/channel.ts'

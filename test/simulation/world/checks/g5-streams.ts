@@ -3,7 +3,7 @@
  * `gap` it emits the state again. If a session was lost partway through a multi's events, the next session may repeat
  * them. By the end of the run, a stream has reported every change.
  */
-import type { StreamedEvent } from '../../../../lib/api/watch.ts'
+import type { StreamedEvent } from '../../../../lib/api/watches/watch.ts'
 import type { Stretch } from '../history.ts'
 import { textOf } from '../model/text.ts'
 import type { LoggedChange, Replay } from '../replay.ts'

@@ -1,6 +1,6 @@
 /** How workers report failures and warnings. */
 import assert from 'node:assert/strict'
-import { textOfError } from '../../../../lib/api/error-text.ts'
+import { textOfError } from '../../../../lib/api/errors/error-text.ts'
 import { emitWarning, setWarningHandler, type Warning } from '../../../../lib/base/warnings.ts'
 import type { Coord } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'

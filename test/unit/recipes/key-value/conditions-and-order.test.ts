@@ -1,6 +1,6 @@
 /** Conditions, the order of a client's reads and writes, large values, and views of a key-value store. */
 import assert from 'node:assert/strict'
-import { warnedGuards } from '../../../../lib/api/guards.ts'
+import { warnedGuards } from '../../../../lib/api/options/guards.ts'
 import type { Coord } from '../../../../lib/index.ts'
 import type { KeyValue } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'

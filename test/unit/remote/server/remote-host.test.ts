@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { MessageChannel } from 'node:worker_threads'
 import { type Coord, joinEnsemble } from 'embedded-coord'
-import { codecOf, type ValueCodec } from '../../../../lib/api/values.ts'
+import { codecOf, type ValueCodec } from '../../../../lib/api/values/values.ts'
 import { Client, RenewingSession } from '../../../../lib/coord/client.ts'
 import { RemoteConnector } from '../../../../lib/remote/client/connector.ts'
 import { portChannel } from '../../../../lib/remote/protocol/port-channel.ts'

@@ -1,0 +1,64 @@
+/** Converts a failed call result into a CoordError with the code, the namespace-relative path and a hint. */
+
+import { CoordError, type ErrorCode, errorCodes } from '../../base/errors.ts'
+import type { ErrorResult, Operation } from '../../core/tree/operation.ts'
+import { parentOf } from '../../core/tree/path.ts'
+import type { CallResult, NodeRead, ReadOperation } from '../../ports/session-link.ts'
+import { withDeeperStack } from './traced.ts'
+
+/**
+ * The operation that failed. Its path is used in the error message when the error result has no path, as happens during
+ * an outage.
+ */
+export type FailedOperation = Operation | ReadOperation | NodeRead
+
+/** Throws if the result is an error. For a multi, the error describes the first operation that failed. */
+export function throwIfError(result: CallResult, strip: (path: string) => string, operation?: FailedOperation): void {
+  if (result.type !== 'error') return
+  const { index, results: absolute } = result as ErrorResult
+  const results = absolute?.map((sub) =>
+    'path' in sub && sub.path !== undefined ? { ...sub, path: strip(sub.path) } : sub,
+  )
+  const failed = index === undefined ? undefined : results?.[index]
+  const found = result.path === undefined ? (failed as ErrorResult | undefined)?.path : strip(result.path)
+  const all = found === undefined ? pathsIn(operation).map(strip) : []
+  const path = found ?? (all.length === 1 ? all[0] : undefined)
+  const reason = 'reason' in result ? result.reason : (hintFor(result.code, path, operation, index) ?? listOf(all))
+  const message = reason === undefined ? undefined : `${errorCodes[result.code].text}: ${reason}`
+  throw withDeeperStack(() => new CoordError(result.code, message, { path, index, results }))
+}
+
+function pathsIn(operation: FailedOperation | undefined): readonly string[] {
+  if (operation === undefined) return []
+  if ('path' in operation) return [operation.path]
+  const several = 'operations' in operation ? operation.operations : 'reads' in operation ? operation.reads : []
+  return several.map(({ path }) => path)
+}
+
+/** Formats the first three paths as a comma-separated list. Returns undefined if there are fewer than two paths. */
+function listOf(paths: readonly string[]): string | undefined {
+  if (paths.length < 2) return undefined
+  return paths.slice(0, 3).join(', ') + (paths.length > 3 ? ' …' : '')
+}
+
+/**
+ * Returns a hint to add to an error message, such as which parent node is missing. The hint suggests `parents` or
+ * `recursive` only for standalone calls, because operations inside a multi do not accept these options.
+ */
+function hintFor(
+  code: ErrorCode,
+  path: string | undefined,
+  operation: FailedOperation | undefined,
+  index: number | undefined,
+): string | undefined {
+  const failed = operation?.type === 'multi' ? operation.operations[index ?? 0] : operation
+  if (path === undefined || failed === undefined) return undefined
+  const option = (text: string): string => (failed === operation ? `, or use ${text}` : '')
+  const parent = parentOf(path)
+  if (code === 'COORD_NO_NODE' && failed.type === 'create')
+    return `${parent}, the parent of ${path}: create it first${option('{ parents: true }')}`
+  if (code === 'COORD_NO_CHILDREN_FOR_EPHEMERALS') return `${parent}, the parent of ${path}`
+  if (code === 'COORD_NOT_EMPTY') return `${path}: delete them first${option('{ recursive: true }')}`
+  if (code === 'COORD_BAD_VERSION' && 'version' in failed) return `${path} does not have version ${failed.version}`
+  return undefined
+}

@@ -1,0 +1,53 @@
+/** Emits events to application listeners, and reports background errors that no caller is awaiting. */
+
+import type { EventEmitter } from 'node:events'
+import { inContext } from '../../base/ambient.ts'
+import { callListener } from '../../base/call-listener.ts'
+import { emitWarning, type WarningCode } from '../../base/warnings.ts'
+import { stackOfError, textOfError } from '../errors/error-text.ts'
+
+export { textOfError }
+
+/** The maximum length of the stack traces in a warning. */
+const detailLengthMax = 16_000
+
+/**
+ * Wraps a callback that the application passed as an option, such as `onWaiting`. The callback runs in the async
+ * context that was active when it was wrapped, and its exceptions do not propagate into the library.
+ */
+export function asListener<A extends readonly unknown[]>(
+  callback: ((...args: A) => void) | undefined,
+): ((...args: A) => void) | undefined {
+  if (callback === undefined) return undefined
+  const bound = inContext(callback)
+  return (...args) => callListener(bound, ...args)
+}
+
+/**
+ * Emits `failed` for an error thrown by application code. If there is no listener, emits a warning so that the
+ * error is not lost. Lost locks and aborts cause no warning, because they are not application errors.
+ */
+export function emitFailure(
+  emitter: EventEmitter,
+  description: string,
+  error: unknown,
+  ...args: readonly unknown[]
+): void {
+  if (emitter.listenerCount('failed') > 0) {
+    emitSafely(emitter, 'failed', error, ...args)
+    return
+  }
+  const { code } = (error ?? {}) as { readonly code?: unknown }
+  if (code === 'COORD_LOCK_LOST' || code === 'ABORT_ERR') return
+  warnOf('COORD_WARN_UNHANDLED_FAILURE', `${description} failed, and no 'failed' event listener is registered`, error)
+}
+
+/** Emits a warning for a background error that no caller or listener would otherwise see. */
+export function warnOf(code: WarningCode, description: string, error: unknown): void {
+  emitWarning(code, description, stackOfError(error, detailLengthMax) ?? textOfError(error))
+}
+
+/** Emits an event. A listener that throws affects neither the other listeners nor the caller. */
+export function emitSafely(emitter: EventEmitter, event: string, ...args: readonly unknown[]): void {
+  for (const listener of emitter.rawListeners(event)) callListener(() => Reflect.apply(listener, emitter, [...args]))
+}

@@ -1,0 +1,267 @@
+/** Validates the options of `joinEnsemble`. */
+import { requireHttpServer } from '../../base/http-server.ts'
+import {
+  checkAcl,
+  checkOptions,
+  isObject,
+  kindOf,
+  requireFlag,
+  requireMs,
+  requireSeats,
+  requireText,
+  textOf,
+} from './checks.ts'
+import { checkConflicts, joinOptionNames } from './join-option-scopes.ts'
+import type { JoinOptions } from './join-options.ts'
+
+const timingNames = ['pingIntervalMs', 'syncLimitMs'] as const
+
+/**
+ * The valid keys of the `listen` option. Both forms, `{ port, host }` and `{ server, path }`, are checked against this
+ * one list, because TypeScript accepts an object that mixes keys from both forms.
+ */
+const listenNames = ['port', 'host', 'server', 'path']
+
+/** Size limits on the fields that members exchange in their connection handshake. */
+const nameBytesMax = 256
+const addressLengthMax = 1024
+const secretsMax = 4
+
+/** Throws a TypeError or RangeError if the options of `joinEnsemble` are invalid. */
+export function checkJoinOptions(options: JoinOptions): void {
+  if (typeof options !== 'object' || options === null) throw new TypeError('joinEnsemble expects an options object')
+  checkOptions('joinEnsemble', options, joinOptionNames)
+  for (const name of ['name', 'advertise', 'namespace', 'superDigest', 'restoreFrom', 'share'] as const)
+    requireText(name, options[name])
+  checkSecret(options.secret)
+  requireText('formerSecret', options.formerSecret)
+  if ('archive' in options) checkArchive(options.archive)
+  if (options.name !== undefined && Buffer.byteLength(options.name) > nameBytesMax)
+    throw new TypeError(`name must be at most ${nameBytesMax} bytes`)
+  if (options.advertise !== undefined) requireShortAddress('advertise', options.advertise)
+  for (const name of ['sessionTimeoutMs', 'requestTimeoutMs', 'joinTimeoutMs'] as const) requireMs(name, options[name])
+  requireMs('crashDelayMs', options.crashDelayMs, 0)
+  checkThread(options)
+  requireFlag('readOnly', options.readOnly)
+  checkAuthSchemes(options.authSchemes)
+  if (options.recipeAcl !== undefined) checkAcl(options.recipeAcl)
+  const { role } = options
+  if (role !== undefined && role !== 'auto' && role !== 'voter' && role !== 'observer')
+    throw new TypeError(`role must be 'auto', 'voter' or 'observer', not ${String(role)}`)
+  requireSeats('voters', options.voters)
+  checkTiming(options.timing)
+  checkListen(options.listen)
+  checkTls(options)
+  checkVerifyNames(options)
+  checkTransport(options.transport)
+  // If `thread` is a module URL, that module may supply more options. The worker thread then validates `bootstrap`
+  // against the merged options.
+  if (!(options.thread instanceof URL)) checkBootstrap(options)
+  else if ('bootstrap' in options) checkLease(options.bootstrap)
+  requireMs('replaceAfterMs', options.replaceAfterMs, replaceAfterMsMin)
+  checkPeers(options)
+  if (options.waitFor !== undefined && options.waitFor !== 'quorum' && options.waitFor !== 'start') {
+    throw new TypeError(`waitFor must be 'quorum' or 'start', not ${String(options.waitFor)}`)
+  }
+  for (const name of ['serve', 'onProgress', 'onWaiting'] as const) {
+    if (options[name] !== undefined && typeof options[name] !== 'function')
+      throw new TypeError(`${name} must be a function`)
+  }
+}
+
+function checkThread({ thread, stallAllowanceMs, share }: JoinOptions): void {
+  if (thread !== undefined && typeof thread !== 'boolean' && !(thread instanceof URL))
+    throw new TypeError(
+      `the thread option must be true or the URL of a module that exports options, such as new URL('./coord-options.js', import.meta.url), not ${textOf(thread)}`,
+    )
+  requireMs('stallAllowanceMs', stallAllowanceMs)
+  const isThreaded = thread !== undefined && thread !== false
+  if (stallAllowanceMs !== undefined && !isThreaded)
+    throw new TypeError(
+      'stallAllowanceMs requires the thread option: without a worker thread, the member stalls whenever the event loop is blocked',
+    )
+  if (isThreaded && share !== undefined)
+    throw new TypeError(
+      'the share and thread options cannot be combined, because a shared member runs on the main thread of its host process',
+    )
+}
+
+/** Validates `secret` without including its value in the error. */
+function checkSecret(secret: unknown): void {
+  if (!Array.isArray(secret)) {
+    requireText('secret', secret)
+    return
+  }
+  if (secret.length === 0 || secret.length > secretsMax)
+    throw new TypeError(
+      `secret must be a string or an array of 1 to ${secretsMax} strings, not an array of ${secret.length}`,
+    )
+  for (const [index, item] of secret.entries()) {
+    if (typeof item !== 'string' || item === '')
+      throw new TypeError(`secret[${index}] must be a non-empty string: is an environment variable missing?`)
+  }
+}
+
+function checkAuthSchemes(schemes: unknown): void {
+  if (schemes === undefined) return
+  const isScheme = (item: unknown): boolean =>
+    isObject(item) &&
+    typeof item['scheme'] === 'string' &&
+    item['scheme'] !== '' &&
+    typeof item['authenticate'] === 'function'
+  if (Array.isArray(schemes) && schemes.every(isScheme)) return
+  throw new TypeError('authSchemes must be an array of objects, each with a scheme name and an authenticate function')
+}
+
+function checkTiming(timing: JoinOptions['timing']): void {
+  if (timing === undefined) return
+  if (!isObject(timing)) throw new TypeError('timing must be an object')
+  checkOptions('joinEnsemble', timing, timingNames, 'timing.')
+  for (const name of timingNames) requireMs(`timing.${name}`, timing[name])
+}
+
+function checkListen(listen: unknown): void {
+  if (listen === undefined) return
+  if (!isObject(listen) || !('port' in listen || 'server' in listen)) {
+    throw new TypeError('listen must be { port } or { server }, for example listen: { port: 7400 }')
+  }
+  checkOptions('joinEnsemble', listen, listenNames, 'listen.')
+  requireText('listen.host', listen['host'])
+  requireText('listen.path', listen['path'])
+  const { port, server } = listen
+  if ('server' in listen) {
+    requireHttpServer('listen.server', server)
+  } else if (typeof port !== 'number' || !Number.isInteger(port) || port < 0 || port > 65_535) {
+    const hint = typeof port === 'string' ? 'convert the string with Number(…)' : 'is an environment variable missing?'
+    throw new TypeError(`listen.port must be a whole number from 0 to 65535, not ${textOf(port)}: ${hint}`)
+  }
+}
+
+function checkTls({ tls, secret }: { readonly tls?: unknown; readonly secret?: unknown }): void {
+  if (tls === undefined) return
+  if (typeof tls === 'function') return
+  const isWhole = isObject(tls) && ['key', 'cert', 'ca'].every((name) => tls[name] !== undefined)
+  // Node.js treats an empty `ca` as "trust every public CA", which would admit any peer with a public certificate. An
+  // empty `ca` is therefore allowed only together with a secret.
+  if (isWhole && (tls['ca'] !== '' || secret !== undefined)) return
+  throw new TypeError(
+    'tls must be { key, cert, ca } in PEM format, or a function that returns it: members authenticate each other with these certificates',
+  )
+}
+
+function checkVerifyNames({ verifyNames, name, tls, listen, transport }: JoinOptions): void {
+  requireFlag('verifyNames', verifyNames)
+  if (verifyNames !== true) return
+  if (name === undefined)
+    throw new TypeError("verifyNames requires the name option, which must match a name in this member's certificate")
+  if (transport !== undefined) return
+  if (tls === undefined || (isObject(listen) && 'server' in listen))
+    throw new TypeError('verifyNames requires the tls option and a dedicated port, for example listen: { port: 7400 }')
+}
+
+function checkTransport(transport: unknown): void {
+  if (transport === undefined) return
+  if (isObject(transport) && ['listen', 'dial', 'close'].every((name) => typeof transport[name] === 'function')) return
+  throw new TypeError('transport must be an object that implements the Transport interface from embedded-coord/ports')
+}
+
+/** The lowest `replaceAfterMs`, which is twice the shortest session timeout. */
+const replaceAfterMsMin = 1000
+
+/** The default of `replaceAfterMs`. */
+export const replaceAfterMsDefault = 30_000
+
+/** Throws a TypeError or RangeError if `bootstrap` or `replaceAfterMs` is invalid or conflicts with another option. */
+export function checkBootstrap(options: JoinOptions): void {
+  const { replaceAfterMs = replaceAfterMsDefault, sessionTimeoutMs = 0 } = options
+  if (options.formerSecret !== undefined && !('archive' in options))
+    throw new TypeError('formerSecret needs the archive option')
+  if (!('bootstrap' in options)) {
+    if ('archive' in options) throw new TypeError('archive needs the bootstrap option')
+    if (options.replaceAfterMs !== undefined) throw new TypeError('replaceAfterMs needs the bootstrap option')
+    return
+  }
+  checkLease(options.bootstrap)
+  checkConflicts(options, 'bootstrap')
+  if (options.role === 'observer')
+    throw new TypeError(
+      "bootstrap cannot be combined with role: 'observer', because any replica may become the only voter",
+    )
+  if (options.listen === undefined && options.transport === undefined)
+    throw new TypeError(
+      'the bootstrap option requires the listen option, so that other replicas can reach this replica. For example, set listen: { port: 7400, host: process.env.POD_IP }',
+    )
+  requireMs('replaceAfterMs', replaceAfterMs, replaceAfterMsMin)
+  if (sessionTimeoutMs > replaceAfterMs / 2)
+    throw new RangeError(
+      `sessionTimeoutMs (${sessionTimeoutMs}) must be at most half of replaceAfterMs (${replaceAfterMs}), so that all locks expire before an ensemble is replaced`,
+    )
+}
+
+function checkArchive(archive: unknown): void {
+  const hasMethods =
+    isObject(archive) && ['put', 'get', 'list', 'delete'].every((name) => typeof archive[name] === 'function')
+  if (!hasMethods || typeof archive['description'] !== 'string')
+    throw new TypeError(
+      `archive must be an Archive, such as postgresArchive(pool, 'orders') or s3Archive(s3, { bucket, prefix }), not ${kindOf(archive)}`,
+    )
+}
+
+function checkLease(lease: unknown): void {
+  const hasMethods = isObject(lease) && typeof lease['read'] === 'function' && typeof lease['replace'] === 'function'
+  if (!hasMethods || typeof lease['description'] !== 'string')
+    throw new TypeError(
+      `bootstrap must be a BootstrapLease ({ description, read, replace }), such as kubernetesLease('orders') or postgresLease(pool, 'orders'), not ${kindOf(lease)}. Leave the option out to run a single member`,
+    )
+}
+
+function checkPeers(options: JoinOptions): void {
+  if (!('peers' in options)) return
+  const { peers } = options
+  if (isStaticList(peers)) checkStaticList(peers)
+  else if (!isDiscovery(peers)) {
+    const hint = typeof peers === 'string' ? "write peers.split(',')." : 'is an environment variable missing?'
+    throw new TypeError(
+      `peers must be an array of addresses, { dns, port? }, { file } or a function, not ${kindOf(peers)}: ${hint} (Leave the option out for a single member.)`,
+    )
+  }
+  if (options.listen === undefined && options.transport === undefined) {
+    throw new TypeError(
+      'the peers option requires the listen option, so that other members can reach this member. For example, set listen: { port: 7400 }',
+    )
+  }
+}
+
+export function isStaticList(peers: unknown): peers is readonly string[] {
+  return Array.isArray(peers)
+}
+
+function checkStaticList(peers: readonly unknown[]): void {
+  if (peers.every((address) => address === '')) {
+    throw new TypeError(
+      'peers is empty: list the addresses of the initial members (founders), or omit the option to run a single member. Check for an empty environment variable',
+    )
+  }
+  for (const address of peers) {
+    if (typeof address !== 'string')
+      throw new TypeError(`peers must be addresses such as 'ws://10.0.0.5:7400', not ${textOf(address)}`)
+    if (address.trim() === '') throw new TypeError('an address in peers is empty: is there an extra comma?')
+    requireShortAddress('an address in peers', address)
+  }
+}
+
+function requireShortAddress(name: string, address: string): void {
+  if (address.length > addressLengthMax)
+    throw new TypeError(`${name} is ${address.length} characters long, but the limit is ${addressLengthMax}`)
+}
+
+const dnsNames = new Set(['dns', 'port', 'scheme', 'path'])
+
+/** Checks only the shape of a discovery option. The discovery adapter validates the values. */
+function isDiscovery(peers: unknown): boolean {
+  if (typeof peers === 'function') return true
+  if (!isObject(peers)) return false
+  if (typeof peers['find'] === 'function') return typeof peers['description'] === 'string'
+  if ('dns' in peers) return Object.keys(peers).every((name) => dnsNames.has(name))
+  return 'file' in peers && Object.keys(peers).length === 1
+}

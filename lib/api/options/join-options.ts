@@ -1,0 +1,286 @@
+/** The options of `joinEnsemble`. Each also has a row in join-option-scopes.ts. */
+import type { AclEntry } from '../../core/tree/acl.ts'
+import type { Archive } from '../../ports/archive.ts'
+import type { AuthScheme } from '../../ports/auth-scheme.ts'
+import type { BootstrapLease } from '../../ports/bootstrap-lease.ts'
+import type { Discovery } from '../../ports/discovery.ts'
+import type { Progress } from '../../ports/progress.ts'
+import type { Storage } from '../../ports/storage.ts'
+import type { Transport } from '../../ports/transport.ts'
+import type { ValueEncoding } from '../values/values.ts'
+
+/** Where a member listens: on a dedicated port, or on the application's HTTP(S) server. */
+export type ListenOption =
+  | { readonly port: number; readonly host?: string | undefined }
+  | { readonly server: object; readonly path?: string | undefined }
+
+/** The subset of the abstract-level interface that identifies a database, such as a `ClassicLevel` or `MemoryLevel`. */
+export interface LevelDatabase {
+  /** The database's manifest of supported features. */
+  readonly supports: object
+  /** Opens the database. */
+  open(): Promise<void>
+  /** Closes the database. */
+  close(): Promise<void>
+  /** Applies several writes atomically. */
+  batch(operations: never[], options: object): Promise<void>
+}
+
+/** The PEM-encoded key and certificates with which members authenticate each other. */
+export interface TlsOption {
+  /** This member's private key. */
+  readonly key: string | Buffer
+  /** This member's certificate. */
+  readonly cert: string | Buffer
+  /** The certificate authority that issues the members' certificates. */
+  readonly ca: string | Buffer
+}
+
+/** Discovers members through DNS. */
+export interface DnsPeers {
+  /** The DNS name to resolve. */
+  readonly dns: string
+  /**
+   * The port on which members listen, used with every address that the DNS name resolves to. If omitted, the name's SRV
+   * records are used.
+   */
+  readonly port?: number | undefined
+  /** The URL scheme of the members' addresses. Defaults to `wss` if `tls` is set, and to `ws` otherwise. */
+  readonly scheme?: 'ws' | 'wss' | undefined
+  /** The URL path, if members listen on their application's HTTP server. */
+  readonly path?: string | undefined
+}
+
+/** Discovers members through a file of addresses. */
+export interface FilePeers {
+  /** The path of the file. It lists one address per line, and `#` starts a comment. */
+  readonly file: string
+}
+
+/**
+ * How to find the other members. A static list gives the addresses of the founding members, which bootstrap the
+ * ensemble. A member that uses discovery instead (DNS, a file, a function that returns addresses, or a `Discovery`
+ * implementation) can only join an existing ensemble.
+ */
+export type PeersOption =
+  | readonly string[]
+  | DnsPeers
+  | FilePeers
+  | ((signal: AbortSignal) => Promise<readonly string[]>)
+  | Discovery
+
+/** The subset of `Coord` that the `serve` callback receives. Pass it to `serveClients` or `serveZooKeeper`. */
+export interface ServingCoord {
+  /** The state of the `Coord` instance's session, such as `'connected'` or `'closed'`. */
+  readonly state: string
+  /** Adds a listener for state changes. */
+  on(event: 'state', listener: (next: string) => void): unknown
+  /** Removes a listener for state changes. */
+  off(event: 'state', listener: (next: string) => void): unknown
+}
+
+/** Options of `joinEnsemble`. With no options, the result is a single in-memory member that opens no socket. */
+export interface JoinOptions<E extends ValueEncoding = ValueEncoding> {
+  /**
+   * The member's name, which must be unique in the ensemble and stable across restarts. Defaults to the advertised
+   * address, or else to the host name with a random suffix.
+   */
+  readonly name?: string | undefined
+  /**
+   * Where this member accepts connections from other members. By default it does not listen.
+   *
+   * - `{ port, host? }`: a dedicated port, on 127.0.0.1 unless `host` is set. Port 0 picks a free port.
+   * - `{ server, path? }`: the application's HTTP(S) server. The library neither starts nor closes it.
+   */
+  readonly listen?: ListenOption | undefined
+  /** The address that other members dial, such as `ws://host:port`. By default it is derived from `listen`. */
+  readonly advertise?: string | undefined
+  /**
+   * How to find the other members. An array lists the addresses of the founders, the members that bootstrap the
+   * ensemble together. A member that is not on the list joins the ensemble that the founders create. Every other form
+   * is a discovery source that is polled repeatedly, and a member that uses discovery never bootstraps an ensemble.
+   */
+  readonly peers?: PeersOption | undefined
+  /**
+   * A lease through which interchangeable replicas form an ensemble without fixed addresses or persistent volumes, such
+   * as `kubernetesLease('orders')` or `postgresLease(pool, 'orders')`. The lease is a small external record that
+   * identifies the current ensemble and lists its addresses. This option replaces `peers`, and cannot be combined with
+   * `storage`, `share` or `restoreFrom`.
+   *
+   * The ensemble keeps its data in memory only. The data survives rolling deploys, but if all replicas stop at once,
+   * everything is lost, including queued jobs, unless `archive` is set.
+   */
+  readonly bootstrap?: BootstrapLease | undefined
+  /**
+   * An external store in which the data of an ensemble with `bootstrap` outlives all replicas, such as
+   * `postgresArchive(pool, 'orders')` or `s3Archive(s3, { bucket, prefix })`. The leader uploads new writes every second
+   * and when it closes, and the next ensemble starts from them. Use `durably` to wait for the upload.
+   */
+  readonly archive?: Archive | undefined
+  /**
+   * A replaced `secret` with which the `archive` was written. It is accepted for restoring the archive, but admits no
+   * member.
+   */
+  readonly formerSecret?: string | undefined
+  /**
+   * How long the `bootstrap` lease must go without a renewal before the replicas form a new ensemble, in milliseconds.
+   * The same delay applies before the first ensemble is formed. A leader that cannot renew the lease stops serving
+   * after half of this time, and session timeouts are capped at half of this time. All locks of the old ensemble
+   * therefore expire before the new ensemble starts.
+   * @defaultValue 30,000
+   */
+  readonly replaceAfterMs?: number | undefined
+  /**
+   * Where the member persists its state: a `Storage` implementation such as `new FileStorage(directory)`, or any
+   * abstract-level database. The storage is closed when the coord closes. By default, state is kept in memory only.
+   */
+  readonly storage?: Storage | LevelDatabase | undefined
+  /**
+   * A directory that lets several processes on this machine share one member, without configuring ports, names or
+   * peers. The member runs in one of the processes and stores its data in the directory. When that process exits,
+   * another process takes over.
+   */
+  readonly share?: string | undefined
+  /**
+   * Runs the member in a worker thread, so that the member keeps running and locks stay held while the application
+   * blocks its event loop. Options are copied to the worker, so they must be plain data or a `FileStorage`. To supply
+   * other options, such as functions, pass the URL of a module instead of `true`: the worker also applies the options
+   * in that module's default export.
+   * @defaultValue `false`
+   */
+  readonly thread?: boolean | URL | undefined
+  /**
+   * How long the application may block the event loop before the member's worker thread stops renewing the
+   * application's sessions, in milliseconds. Requires `thread`, and defaults to `sessionTimeoutMs`. The application's
+   * locks are released one session timeout after the renewals stop.
+   */
+  readonly stallAllowanceMs?: number | undefined
+  /**
+   * A callback that starts servers for remote clients, for example `(coord) => serveClients(coord, { port })`. It is
+   * called each time the member starts, in the process and thread in which the member runs. With `share`, that is the
+   * process that currently hosts the member. With `thread`, it is the worker thread, so the `thread` module must export
+   * the callback. The servers close when the `coord` passed to the callback closes.
+   */
+  readonly serve?: ((coord: ServingCoord) => unknown) | undefined
+  /**
+   * The path of a backup written by `coord.exportSnapshot`, used as the initial state of a new ensemble. All members
+   * listed in `peers` must be running, with empty stores. If the ensemble has already been restored from this file, the
+   * option has no effect, so it can stay set across restarts. If any other ensemble already exists, joining rejects
+   * with `COORD_NOT_RESTORED`.
+   */
+  readonly restoreFrom?: string | undefined
+  /** The transport between members. It is closed when the coord closes. Defaults to WebSocket. */
+  readonly transport?: Transport | undefined
+  /**
+   * The shared secret with which members authenticate each other. Required for listening on any address other than
+   * loopback. To rotate it, pass an array of up to 4 secrets: two members connect if they have a secret in common.
+   */
+  readonly secret?: string | readonly string[] | undefined
+  /**
+   * Enables mutual TLS on a dedicated port, instead of or in addition to `secret`. All certificates must be issued by
+   * the same authority. If a function is given, it is called before each dial and once a minute, so certificates can be
+   * renewed without a restart.
+   */
+  readonly tls?: TlsOption | (() => TlsOption | Promise<TlsOption>) | undefined
+  /**
+   * Accepts a peer only if its `name` is the common name or a DNS name in its certificate. Wildcards do not match.
+   * Requires `name`, `tls` and a dedicated port. When false, any certificate issued by the `ca` is accepted.
+   * @defaultValue `false`
+   */
+  readonly verifyNames?: boolean | undefined
+  /**
+   * The member's preferred role. A founder (a member listed in a static `peers` array) votes regardless of this
+   * option. A role that you assign with `reconfigure` takes precedence.
+   *
+   * - `'auto'`: becomes a voter if the ensemble has fewer voters than `voters` allows, and an observer otherwise.
+   * - `'voter'`: like `'auto'`, but is promoted ahead of `'auto'` members.
+   * - `'observer'`: does not vote, but serves reads and watches.
+   * @defaultValue `'auto'`
+   */
+  readonly role?: 'auto' | 'voter' | 'observer' | undefined
+  /**
+   * The maximum number of voting members in an ensemble that this member bootstraps. Must be odd. Use `reconfigure` to
+   * change it later.
+   * @defaultValue 5
+   */
+  readonly voters?: number | undefined
+  /**
+   * The timeout of this coord's sessions, in milliseconds. With `bootstrap`, it may be at most half of
+   * `replaceAfterMs`, and the default is lowered to that limit.
+   * @defaultValue 10,000
+   */
+  readonly sessionTimeoutMs?: number | undefined
+  /**
+   * How long to keep this process's sessions and locks after the process is known to have died, in milliseconds. A
+   * member on the same machine detects the exit immediately, but requests that the dead process had already sent, for
+   * example to a database, may still be in flight. The delay lets those requests finish before another process acquires
+   * the locks. Use 0 if all protected resources check fencing tokens.
+   * @defaultValue 1,000
+   */
+  readonly crashDelayMs?: number | undefined
+  /**
+   * How long a call may wait for a quorum, in milliseconds.
+   * @defaultValue 10,000
+   */
+  readonly requestTimeoutMs?: number | undefined
+  /**
+   * How long joining may take, in milliseconds.
+   * @defaultValue 60,000, or `replaceAfterMs` + 30,000 with `bootstrap`
+   */
+  readonly joinTimeoutMs?: number | undefined
+  /**
+   * When `joinEnsemble` resolves: `'quorum'` waits until this member is connected to a quorum, and `'start'` resolves
+   * as soon as the member has started. Use `ready()` to wait for a quorum later.
+   * @defaultValue `'quorum'`
+   */
+  readonly waitFor?: 'quorum' | 'start' | undefined
+  /** A path prefix for all calls and recipes of this coord, like ZooKeeper's chroot. */
+  readonly namespace?: string | undefined
+  /**
+   * How values are converted to and from node data.
+   * @defaultValue `'view'`, which passes `Uint8Array`s through
+   */
+  readonly valueEncoding?: E | undefined
+  /**
+   * Serves reads from this member's replica, however stale, while there is no quorum. Writes, `sync` and linearizable
+   * reads still wait for a quorum.
+   * @defaultValue `false`
+   */
+  readonly readOnly?: boolean | undefined
+  /** Additional authentication schemes for ACLs. Must be the same on every member. */
+  readonly authSchemes?: readonly AuthScheme[] | undefined
+  /** The ACL of the nodes that recipes create. By default they are open to everyone. */
+  readonly recipeAcl?: readonly AclEntry[] | undefined
+  /**
+   * The superuser's id in the `digest` scheme (see `digestId`). A session that authenticates with this id bypasses all
+   * ACLs. By default there is no superuser.
+   */
+  readonly superDigest?: string | undefined
+  /**
+   * Receives progress reports for long operations, even before `joinEnsemble` resolves: recovering the store, receiving
+   * a snapshot from the leader, and catching up with the log. After joining, `coord.member` also emits the reports as
+   * `progress` events.
+   */
+  readonly onProgress?: ((progress: Progress) => void) | undefined
+  /**
+   * Receives the reason why the member is still waiting for a quorum, with a suggested fix. It is called after 3
+   * seconds and then whenever the reason changes, until the member is connected to a quorum. This also applies with
+   * `waitFor: 'start'`. By default the reasons are emitted as process warnings at increasing intervals.
+   */
+  readonly onWaiting?: ((reason: string) => void) | undefined
+  /** Cancels joining. */
+  readonly signal?: AbortSignal | undefined
+  /** Failure detection timing. Must be the same on every member. */
+  readonly timing?: TimingOption | undefined
+}
+
+/** Controls how quickly members detect a failed leader or follower. */
+export interface TimingOption {
+  /** The interval between the leader's pings, in milliseconds. Defaults to `syncLimitMs` / 4, clamped to 250–500. */
+  readonly pingIntervalMs?: number | undefined
+  /**
+   * How long a leader or follower may be silent before it is considered failed, in milliseconds.
+   * @defaultValue 2,000
+   */
+  readonly syncLimitMs?: number | undefined
+}

@@ -1,0 +1,20 @@
+/** The `acl` option of recipes. Namespaces and `joinEnsemble` set its default with `recipeAcl`. */
+import type { AclEntry } from '../../core/tree/acl.ts'
+
+/** The ACL option that recipes accept. */
+export interface RecipeAcl {
+  /**
+   * The ACL of the nodes that the recipe creates, which controls access to the recipe's locks, items and registrations.
+   * Defaults to the client's `recipeAcl`.
+   */
+  readonly acl?: readonly AclEntry[] | undefined
+}
+
+/** Returns a recipe's options without `acl`. The ACL is passed separately, in the `RecipeContext`. */
+export function withoutAcl<O extends RecipeAcl | undefined>(options: O): O {
+  // Pass invalid options through unchanged. The recipe validates them, so the error message will include the recipe's
+  // name.
+  if (typeof options !== 'object' || options === null || options.acl === undefined) return options
+  const { acl: _, ...rest } = options
+  return rest as O
+}

@@ -1,0 +1,177 @@
+/** Value encodings, which convert between application values and znode data. */
+import { isBytes } from '../../base/byte-classes.ts'
+import { bufferOf, copyOf, transientCopyOf, valueOfText } from '../../base/bytes.ts'
+import { CoordError } from '../../base/errors.ts'
+import { kindOf, textOf } from '../options/checks.ts'
+import { fromCbor, toCbor } from './cbor.ts'
+import { toJsonText } from './json.ts'
+import { bytesForValues } from './size-limits.ts'
+
+/** A custom value encoding, which converts between application values and znode data. */
+export interface ValueCodec<V> {
+  /** The encoding's name, used in error messages. */
+  readonly name: string
+  /** Converts a value to bytes. */
+  encode(value: V): Uint8Array
+  /** Converts bytes to a value. Must throw if the bytes are not valid in this encoding. */
+  decode(bytes: Uint8Array): V
+}
+
+/**
+ * How values are stored as znode data.
+ *
+ * - `'view'` (the default): `Uint8Array`.
+ * - `'buffer'`: Node.js `Buffer`.
+ * - `'utf8'`: strings.
+ * - `'json'`: JSON values.
+ * - `'cbor'`: JSON values plus `Date`, `Map`, `Set`, `bigint` and nested binary data.
+ * - A custom {@link ValueCodec}.
+ */
+export type ValueEncoding = 'view' | 'buffer' | 'utf8' | 'json' | 'cbor' | ValueCodec<unknown>
+
+/**
+ * The TypeScript type of the values that encoding `E` produces. For `'json'` and `'cbor'` the type is `unknown`, and
+ * the application can specify its own type with a type argument, as in `namespace<Order>(…)`.
+ */
+export type ValueOf<E> = E extends 'view'
+  ? Uint8Array
+  : E extends 'buffer'
+    ? Buffer
+    : E extends 'utf8'
+      ? string
+      : E extends 'json' | 'cbor'
+        ? unknown
+        : E extends { decode(bytes: Uint8Array): infer V }
+          ? V
+          : Uint8Array
+
+/** The default value type, so that a plain `Coord` or `Client` annotation accepts a client with any encoding. */
+// biome-ignore lint/suspicious/noExplicitAny: any other type refuses some clients
+export type AnyValue = any
+
+/**
+ * Evaluates to `T`, or to the fallback type `D` if `T` is `unknown` or `any`. `D` is the type of a default value that
+ * the caller supplies.
+ */
+export type KnownOr<T, D> = unknown extends T ? D : T
+
+/** Decodes `utf8` values. It preserves a leading U+FEFF (byte order mark), so that strings round-trip. */
+const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+/** Decodes JSON text. It strips a leading byte order mark, which other tools may write and `JSON.parse` rejects. */
+const jsonDecoder = new TextDecoder('utf-8', { fatal: true })
+
+function requireBytes(value: unknown): Uint8Array {
+  if (isBytes(value)) return value
+  throw new TypeError(
+    `data must be a Uint8Array, not ${kindOf(value)}. Pass undefined to store no data, or set valueEncoding (for example to 'json') to store other types`,
+  )
+}
+
+function requireText(value: unknown): string {
+  if (typeof value !== 'string')
+    throw new TypeError(`data must be a string when valueEncoding is 'utf8', not ${kindOf(value)}`)
+  if (!value.isWellFormed())
+    throw new TypeError(
+      'data has an unpaired surrogate, which UTF-8 cannot encode: was the string truncated in the middle of a character?',
+    )
+  return value
+}
+
+const codecs: { readonly [N in Extract<ValueEncoding, string>]: ValueCodec<unknown> } = {
+  // Encoding copies the bytes, because the application may reuse its buffer.
+  view: { name: 'view', encode: (value) => transientCopyOf(requireBytes(value)), decode: (bytes) => bytes },
+  buffer: {
+    name: 'buffer',
+    encode: (value) => transientCopyOf(requireBytes(value)),
+    decode: bufferOf,
+  },
+  utf8: {
+    name: 'utf8',
+    encode: (value) => valueOfText(requireText(value)),
+    decode: (bytes) => utf8Decoder.decode(bytes),
+  },
+  json: {
+    name: 'json',
+    encode: (value) => bytesForValues(toJsonText(value), valueOfText),
+    decode: (bytes) => JSON.parse(jsonDecoder.decode(bytes)) as unknown,
+  },
+  cbor: { name: 'cbor', encode: toCbor, decode: fromCbor },
+}
+
+/**
+ * Returns the name of a built-in codec, or '' for a custom codec. Codecs are compared by identity, because a custom
+ * codec may reuse a built-in name but behave differently.
+ */
+export function ownNameOf<V>(codec: ValueCodec<V>): string {
+  return codecs[codec.name as keyof typeof codecs] === (codec as ValueCodec<unknown>) ? codec.name : ''
+}
+
+/** Codecs whose decoded values never alias the input bytes. */
+const copyingCodecs: ReadonlySet<ValueCodec<unknown>> = new Set([codecs.utf8, codecs.json, codecs.cbor])
+
+/** Returns the codec for an encoding. Throws a TypeError if the encoding is invalid. */
+export function codecOf(encoding: ValueEncoding | undefined): ValueCodec<unknown> {
+  if (encoding === undefined) return codecs.view
+  if (typeof encoding === 'string' && Object.hasOwn(codecs, encoding)) return codecs[encoding]
+  const isCodec =
+    typeof encoding === 'object' && typeof encoding?.encode === 'function' && typeof encoding.decode === 'function'
+  if (isCodec) return encoding
+  throw new TypeError(
+    `valueEncoding must be 'view', 'buffer', 'utf8', 'json', 'cbor' or { name, encode, decode }, not ${textOf(encoding)}`,
+  )
+}
+
+/** Encodes a value. `undefined` corresponds to ZooKeeper's null data and bypasses the codec. */
+export function encodeValue<V>(codec: ValueCodec<V>, value: V | undefined): Uint8Array | undefined {
+  return value === undefined ? undefined : codec.encode(value)
+}
+
+/**
+ * Decodes a node's data. `path` is relative to the namespace `root`. Empty data that fails to decode is returned as
+ * `undefined` instead of causing an error, because the root node and nodes created by ZooKeeper's tools often have
+ * empty data.
+ */
+export function decodeValue<V>(
+  codec: ValueCodec<V>,
+  bytes: Uint8Array | undefined,
+  path: string,
+  root: string = '',
+): V | undefined {
+  if (bytes === undefined) return undefined
+  try {
+    return codec.decode(bytes)
+  } catch (cause) {
+    if (bytes.length === 0) return undefined
+    if (isSystemPath(root + path)) return systemText(codec, bytes)
+    throw new CoordError('COORD_BAD_DATA', `the data of ${path} cannot be decoded as ${codec.name}`, { path, cause })
+  }
+}
+
+/**
+ * Like `decodeValue`, but for bytes that are borrowed from the local replica. The bytes are copied first if the decoded
+ * value would share their memory.
+ */
+export function decodeForeign<V>(
+  codec: ValueCodec<V>,
+  bytes: Uint8Array | undefined,
+  path: string,
+  root?: string,
+): V | undefined {
+  const own = bytes === undefined || copyingCodecs.has(codec as ValueCodec<unknown>) ? bytes : copyOf(bytes)
+  return decodeValue(codec, own, path, root)
+}
+
+/**
+ * Whether the path is a system node that the ensemble maintains, such as the configuration or quota usage. System nodes
+ * contain plain text.
+ */
+const isSystemPath = (path: string): boolean => path.startsWith('/zookeeper/')
+
+/**
+ * Decodes the plain text of a node under `/zookeeper/` as a string, if the codec is `json` or `cbor`. Returns undefined
+ * for other codecs, whose value type may not include strings.
+ */
+function systemText<V>(codec: ValueCodec<V>, bytes: Uint8Array): V | undefined {
+  const hasTexts = ([codecs.json, codecs.cbor] as ValueCodec<unknown>[]).includes(codec as ValueCodec<unknown>)
+  return hasTexts ? (utf8Decoder.decode(bytes) as V) : undefined
+}
