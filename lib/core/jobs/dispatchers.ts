@@ -15,9 +15,10 @@ import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
 import { JobDispatcher } from './dispatcher.ts'
 import type { GroupPin } from './group-order.ts'
-import { mayDecideAtLevel4, rulesOf } from './level-4.ts'
+import { mayDecideAtLevel4 } from './level-4.ts'
 import { type AclHolder, QueueNodes } from './queue-nodes.ts'
 import { isName, recordIn, toBytes } from './records.ts'
+import { rulesOf } from './rules.ts'
 import { rejectionOf, submit, WorkerReports } from './submissions.ts'
 
 /**

@@ -1,21 +1,6 @@
-/**
- * The boundary between the job queues of feature level 5 (release 0.3.0) and the current ones. Logs of level 5 must
- * replay unchanged, so at that level the state machine does none of the following:
- *
- * - reject an event after its deadline, or mark an event that has no value (step-history.ts);
- * - add a time to a step's note, or overwrite a note (step-history.ts);
- * - carry events over to a job that replaces itself (step-handover.ts);
- * - retry individual failed steps, or reset the failure count when a child is submitted (step-children.ts);
- * - wake a job whose history has grown while it reported a failed step (submissions.ts);
- * - reclaim the slots of lingering runs, or record the start of a run whose worker has died (dispatcher.ts).
- */
-import type { EvaluationContext } from '../tree/evaluate.ts'
-import { featureLevel, featureLevels } from '../zab/features.ts'
+/** Support for the workers of release 0.3.0. This code is permanent, because clients of every release are served. */
 import type { QueueNodes } from './queue-nodes.ts'
 import { recordIn } from './records.ts'
-
-export const isAboveLevel5 = ({ stamp: { level = featureLevel } }: EvaluationContext): boolean =>
-  level >= featureLevels['0.4.0']
 
 /**
  * Whether a worker of release 0.3.0 is registered. Such a worker takes an event without a value for a timeout, and all

@@ -7,8 +7,8 @@ import type { EvaluationContext } from '../tree/evaluate.ts'
 import type { Znode } from '../tree/znode.ts'
 import { Folder } from './folder.ts'
 import { JobAccess } from './job-access.ts'
-import { type JobRules, rulesOf } from './level-4.ts'
 import { endedCzxidIn, recordIn, retryOfIn } from './records.ts'
+import { type JobRules, rulesOf } from './rules.ts'
 import { supersededName } from './run-record.ts'
 
 /** The maximum number of jobs in a queue. A backlog must not exhaust the memory that locks and sessions also need. */

@@ -20,7 +20,7 @@ import type { JobCommandOutcome } from '../tree/decisions.ts'
 import { pathLengthMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
-import { hasLevel5Worker, isAboveLevel5 } from './level-5.ts'
+import { hasLevel5Worker } from './level-5.ts'
 import type { QueueNodes } from './queue-nodes.ts'
 import { hasPrefix, recordIn, runIn, toBytes, withValueOf } from './records.ts'
 import { indefiniteMs, type RunRecord, suspensionIn } from './run-record.ts'
@@ -120,12 +120,13 @@ export class StepHistory {
     if (!isStepName(name)) return false
     const { context } = this.#queue
     const { clockMs } = context.stamp
-    const isNote = note !== undefined && isAboveLevel5(context)
+    const isNote = note !== undefined && this.#queue.rules.overwritesNotes
     const entry = kind === 'wait' || isNote ? withValueOf(undefined, { ...record, clockMs }) : data
     if (isNote && of !== undefined) return this.#overwriteNote(of, entry)
     if (!this.hasRoom(data.length)) return false
     if (!(kind === 'event' ? this.#appendEvent(name, entry) : this.append(entry))) return false
-    const hasDeadline = kind === 'wait' && typeof ms === 'number' && isSleep !== true && isAboveLevel5(context)
+    const hasDeadline =
+      kind === 'wait' && typeof ms === 'number' && isSleep !== true && this.#queue.rules.rejectsLateEvents
     if (hasDeadline && this.marker(`@${name}`) === undefined)
       this.ensure().put(`@${name}`, toBytes({ dueAt: clockMs + ms }))
     if (resets === true) resetFailures(item)
@@ -151,7 +152,7 @@ export class StepHistory {
     if ((this.#folder?.node.version ?? 0) >= eventsMax) return 'full'
     if (!this.hasRoom(data.length)) return 'quota'
     const isEmpty = hasValue !== true || data.indexOf(lineEnd) === data.length - 1
-    const isBare = (isEmpty && isAboveLevel5(context) && !hasLevel5Worker(this.#queue)) || undefined
+    const isBare = (isEmpty && this.#queue.rules.marksEmptyEvents && !hasLevel5Worker(this.#queue)) || undefined
     if (!this.#addEvent(name, withValueOf(data, { kind: 'event', name, hasValue, isBare }))) return 'denied'
     this.wake(false)
     return 'applied'
@@ -194,7 +195,7 @@ export class StepHistory {
     const marker = this.marker(`@${name}`)
     if (marker === undefined) return Number.POSITIVE_INFINITY
     const { dueAt } = recordIn(marker.data)
-    return typeof dueAt === 'number' && isAboveLevel5(this.#queue.context) ? dueAt : Number.NEGATIVE_INFINITY
+    return typeof dueAt === 'number' && this.#queue.rules.rejectsLateEvents ? dueAt : Number.NEGATIVE_INFINITY
   }
 
   /**

@@ -5,11 +5,12 @@
  * start was noted. To save a write, the start of a first attempt is not noted if the step has the worker's `attempts`
  * and will be retried anyway. Such a crash is charged to the steps that the next run starts first.
  */
+
+import { rulesAt } from '../../core/jobs/rules.ts'
 import { parseCrashedAttempt } from '../../core/jobs/run-record.ts'
 import type { StepNote } from '../../core/jobs/step-records.ts'
 import type { StepHost } from './step-host.ts'
 import type { StepJournal } from './step-journal.ts'
-import { isAboveLevel5 } from './step-level-5.ts'
 import type { StepWriter } from './step-writer.ts'
 
 interface Attempts {
@@ -57,7 +58,7 @@ export class StepAttempts {
 
   /** Whether a note for this step would add a node to the history. */
   needsNode(name: string): boolean {
-    return !isAboveLevel5(this.#host.session) || (!this.#positions.has(name) && this.#free.length === 0)
+    return !rulesAt(this.#host.session.level).overwritesNotes || (!this.#positions.has(name) && this.#free.length === 0)
   }
 
   /** Charges the previous run's crash to a step that may have been executing without a note. */
@@ -92,7 +93,7 @@ export class StepAttempts {
   #write(name: string, fields: Partial<StepNote>, ms: number | undefined, onWritten?: () => void): void {
     const { session, czxid } = this.#host
     const { failures, error } = this.of(name)
-    const of = isAboveLevel5(session) ? (this.#positions.get(name) ?? this.#free.pop()) : undefined
+    const of = rulesAt(session.level).overwritesNotes ? (this.#positions.get(name) ?? this.#free.pop()) : undefined
     this.#writer.add({
       record: { kind: 'staged', name, of, ms, note: { job: `${czxid}`, failures, error, ...fields } },
       onWritten: (position) => {

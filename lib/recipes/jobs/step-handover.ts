@@ -1,9 +1,9 @@
 /** Connects a `submit` with `replace` to the run of the same job in the same client (core/jobs/step-handover.ts). */
 import { recordIn, withValueOf } from '../../core/jobs/records.ts'
+import { rulesAt } from '../../core/jobs/rules.ts'
 import type { Handover } from '../../core/jobs/step-records.ts'
 import type { RecipeContext } from '../common/context.ts'
 import { lostError } from '../locks/held.ts'
-import { isAboveLevel5 } from './step-level-5.ts'
 
 interface Replaceable {
   /** Holds the run still until `endReplacement`, so that the events that it has read cannot change. */
@@ -33,7 +33,7 @@ export async function submitReplacement<T extends { readonly outcome: string }>(
   submit: (data: Uint8Array) => Promise<T>,
 ): Promise<T> {
   const run = runsOf.get(context.owner)?.get(job)
-  if (run === undefined || !isAboveLevel5(context.session)) return submit(data)
+  if (run === undefined || !rulesAt(context.session.level).carriesEventsOver) return submit(data)
   const handover = run.beginReplacement(signal)
   let submitted: T | undefined
   try {

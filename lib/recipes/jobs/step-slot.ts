@@ -3,10 +3,11 @@
  * history, so a loop of short waits would take quadratic time. A run lingers only in such a loop, and only after it has
  * marked its assignment, so that the dispatcher can reclaim the slot (core/jobs/dispatcher.ts).
  */
+
+import { rulesAt } from '../../core/jobs/rules.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { splitRecord } from './jobs-tree.ts'
 import type { StepHost } from './step-host.ts'
-import { isAboveLevel5 } from './step-level-5.ts'
 
 /** The longest time for which a run lingers in one wait. */
 export const lingerMs = 30_000
@@ -53,7 +54,7 @@ export class StepSlot {
 
   /** Marks the assignment. If that fails, the run does not linger. */
   async mark(): Promise<void> {
-    this.#mark = isAboveLevel5(this.#host.session) ? 'set' : 'refused'
+    this.#mark = rulesAt(this.#host.session.level).reclaimsLingeringSlots ? 'set' : 'refused'
     if (this.#mark === 'refused') return
     await this.#host.annotate({ lingers: true }).catch(() => {
       this.#mark = 'refused'
