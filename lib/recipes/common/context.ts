@@ -9,11 +9,12 @@ import { abortError } from '../../api/results.ts'
 import type { Session } from '../../api/session.ts'
 import { toJsonText } from '../../api/values/json.ts'
 import { atMost } from '../../api/waiting/at-most.ts'
+import { whenAborted } from '../../api/waiting/waiting.ts'
 import { onAbort } from '../../base/aborts.ts'
 import { valueOfText } from '../../base/bytes.ts'
 import { CoordError, type ErrorCode, hasCode, ignoring } from '../../base/errors.ts'
 import type { WarningCode } from '../../base/warnings.ts'
-import { backOff, type Limiter, throwIfAborted, untilAborted } from './waiting.ts'
+import { backOff, type Limiter, throwIfAborted } from './waiting.ts'
 
 export { consumerContextOf, hasCode, ignoring, type RecipeContext, type RecipeSession }
 
@@ -222,21 +223,44 @@ export function withRequestTimeout<T>(context: RecipeContext, waited: Promise<T>
 
 /**
  * Waits until the client is connected to a quorum, the client closes or the deadline passes. Returns whether the client
- * is connected.
+ * is connected. Rejects if the signal aborts.
  */
-export async function isServedBy(context: RecipeContext, deadline: number): Promise<boolean> {
-  const leftMs = deadline - context.clock.now()
-  if (context.state !== 'connected' && leftMs > 0) {
+export async function isServedBy(context: RecipeContext, deadline: number, signal?: AbortSignal): Promise<boolean> {
+  const { clock } = context
+  let isLate = deadline <= clock.now()
+  while (context.state !== 'connected' && !isLate && !hasEnded(context)) {
     let stop = (): void => {}
-    const changed = new Promise<void>((resolve) => {
-      stop = context.onState((next) => {
-        if (next === 'connected' || next === 'closed') resolve()
-      })
+    const changed = new Promise<true>((resolve) => {
+      stop = context.onState(() => resolve(true))
     })
-    await atMost(context.clock, leftMs, changed)
+    const leftMs = Number.isFinite(deadline) ? Math.max(0, deadline - clock.now()) : undefined
+    let release = (): void => {}
+    const aborted = new Promise<void>((resolve) => {
+      release = whenAborted(signal, resolve)
+    })
+    isLate = (await atMost(clock, leftMs, Promise.race([changed, aborted]))) !== true
     stop()
+    release()
+    throwIfAborted(signal)
   }
   return context.state === 'connected'
+}
+
+/**
+ * Waits until the client of a suspended session is connected, and rejects after the request timeout.
+ *
+ * Call it before a write that needs cleanup if it fails. A cleanup is retried for as long as its session lives, and a
+ * session that has yet to open lives through the whole outage, so the cleanups would accumulate without limit.
+ */
+export async function untilResumed(
+  context: RecipeContext,
+  session: RecipeSession,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (await isServedBy(context, context.clock.now() + context.requestTimeoutMs, signal)) return
+  if (hasEnded(context)) throw sessionEndedError(context)
+  throw new CoordError(isAlive(session) ? 'COORD_NO_QUORUM' : 'COORD_SESSION_EXPIRED', undefined, { path })
 }
 
 /** A write that a recipe has queued for its next batch, and has not sent yet. */
@@ -266,7 +290,7 @@ export async function awaitQuorum(context: RecipeContext, queue: () => QueuedWri
  */
 export async function untilFeatureLevelKnown(context: RecipeContext, signal?: AbortSignal): Promise<void> {
   if (context.session.level === undefined && !hasEnded(context))
-    await untilAborted(isServedBy(context, context.clock.now() + context.requestTimeoutMs), signal)
+    await isServedBy(context, context.clock.now() + context.requestTimeoutMs, signal)
   if (context.session.level !== undefined) return
   throw hasEnded(context) ? sessionEndedError(context) : new CoordError('COORD_NO_QUORUM')
 }

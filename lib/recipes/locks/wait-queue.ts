@@ -10,12 +10,14 @@ import {
   hasEnded,
   isConflict,
   isOutage,
+  isServedBy,
   openSession,
   type RecipeContext,
   type RecipeSession,
   retryAcrossSessions,
   retryThroughOutages,
   type Stat,
+  untilResumed,
   watchUntil,
 } from '../common/context.ts'
 import { ownedBy } from '../common/holder-data.ts'
@@ -51,6 +53,7 @@ export async function enqueue(
   kind: WaiterKind = plain,
 ): Promise<WaiterNode> {
   for (;;) {
+    if (context.session.state === 'suspended') await isServedBy(context, Number.POSITIVE_INFINITY, signal)
     const { session: current } = context
     const waiter = await appendWaiter(context, queuePath, signal, kind).catch((error: unknown) => {
       if (signal?.aborted === true || !isOutage(error) || hasEnded(context)) throw error
@@ -217,6 +220,8 @@ async function appendWaiter(
   const { suffix, waitsFor, data = ownedBy(context) } = kind
   const session = openSession(context)
   throwIfAborted(signal)
+  // The listing must follow the create, so wait here and not only in `createWaiter`.
+  if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
   const created = createWaiter(context, session, queuePath, data, signal, suffix)
   const startOrder = (): WaitQueueOrder => {
     const order = new WaitQueueOrder(session, queuePath, waitsFor)
@@ -236,6 +241,7 @@ export async function createWaiter(
   suffix: string = plain.suffix,
 ): Promise<WaiterNode> {
   throwIfAborted(signal)
+  if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
   const id = context.uniqueName()
   try {
     const options = { mode: 'ephemeral-sequential', signal } as const

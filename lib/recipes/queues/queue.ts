@@ -28,6 +28,7 @@ import {
   retryThroughOutages,
   signalOf,
   toJson,
+  untilResumed,
 } from '../common/context.ts'
 import { countIn, createIn, listChildren } from '../common/parents.ts'
 import { absolutePath, below, parentOf } from '../common/paths.ts'
@@ -259,6 +260,7 @@ export class Queue<V> {
     const stat = await session.exists(below(items, name), { signal })
     if (stat === undefined || stat.numChildren > 0) return undefined
     const path = claimOn(this.#paths, name)
+    if (session.state === 'suspended') await untilResumed(this.#context, session, path, signal)
     const nonce = this.#context.uniqueName()
     try {
       const data = toJson(nonce)
