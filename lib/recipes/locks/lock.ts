@@ -12,7 +12,7 @@
 
 import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
-import { withDeadline } from '../../api/waiting/waiting.ts'
+import { follow, withDeadline } from '../../api/waiting/waiting.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
@@ -158,7 +158,9 @@ export class MultiLock implements AsyncDisposable {
   /** @internal */
   constructor(locks: readonly Lock[]) {
     this.locks = locks
-    this.signal = AbortSignal.any(locks.map(({ signal }) => signal))
+    const controller = new AbortController()
+    for (const { signal } of locks) follow(signal, controller)
+    this.signal = controller.signal
   }
 
   /** Whether all locks are still held. */

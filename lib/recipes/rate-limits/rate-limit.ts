@@ -79,6 +79,7 @@ const keptKeysMax = 10_000
  * bound.
  */
 const callsMin = 1_000
+const sweepIntervalMs = 5_000
 
 interface KeptGrant {
   readonly grant: Grant
@@ -99,8 +100,10 @@ class RateLimitCache {
    * period, its path and the application's key. Each list is ordered oldest first.
    */
   readonly kept = new Map<string, KeptGrant[]>()
+  #sweepAt = 0
 
-  keep(key: string, kept: KeptGrant): void {
+  keep(key: string, kept: KeptGrant, now: number): void {
+    if (now >= this.#sweepAt) this.#dropExpired(now)
     const all = this.kept.get(key) ?? []
     // Reinsert the key to keep the map in LRU order.
     this.kept.delete(key)
@@ -108,6 +111,15 @@ class RateLimitCache {
     all.push(kept)
     if (all.length > keptPerKey) all.shift()
     if (this.kept.size > keptKeysMax) this.kept.delete(this.kept.keys().next().value as string)
+  }
+
+  #dropExpired(now: number): void {
+    this.#sweepAt = now + sweepIntervalMs
+    for (const [key, all] of this.kept) {
+      const expired = all.findIndex(({ until }) => until > now)
+      if (expired === -1) this.kept.delete(key)
+      else if (expired > 0) this.kept.set(key, all.slice(expired))
+    }
   }
 
   /** Returns the oldest refundable grant of a key. */
@@ -258,9 +270,10 @@ export class RateLimit {
   }
 
   #keep(name: string, grant: Grant): KeptGrant {
-    const until = this.#context.clock.now() + this.#kind.perMs + keptMs
+    const now = this.#context.clock.now()
+    const until = now + this.#kind.perMs + keptMs
     const kept = { grant, until, isBack: false }
-    if (!this.#kind.isFixed) this.#known.keep(this.#grantsKey(name), kept)
+    if (!this.#kind.isFixed) this.#known.keep(this.#grantsKey(name), kept, now)
     return kept
   }
 
