@@ -110,7 +110,11 @@ export class StepRunner {
     this.#calls = new StepCalls(journal, this.#wake, () => this.#isInsideStep)
     this.#writer = new StepWriter(host, journal)
     this.#attempts = new StepAttempts(host, journal, this.#writer)
-    const listener = { onDue: (task: Task) => this.#enqueue(task), onChange: this.#wake }
+    const listener = {
+      onOverBudget: (error: unknown) => this.#stop({ error }),
+      onDue: (task: Task) => this.#enqueue(task),
+      onChange: this.#wake,
+    }
     this.#tasks = new StepTasks(host, this.#calls, this.#attempts, this.#writer, listener)
     this.#waits = new StepWaits(clock, journal, host.assignedAt)
     this.#slot = new StepSlot(host)

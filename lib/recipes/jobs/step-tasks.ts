@@ -2,6 +2,8 @@
  * The steps that a run has yet to finish. A step is due, then executes, and then either has its outcome recorded or
  * waits for its backoff and becomes due again. Rule 3 of step-runner.ts is implemented by `#settle` and `#fail`.
  */
+
+import { isBudgetError } from '../../base/budget-error.ts'
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
 import { CoordError } from '../../base/errors.ts'
 import { backoffAfter } from './jobs-tree.ts'
@@ -37,6 +39,8 @@ interface Failure {
 interface TaskListener {
   onDue(task: Task): void
   onChange(): void
+  /** Ends the run with an error that is not the step's failure. */
+  onOverBudget(error: unknown): void
 }
 
 export class StepTasks {
@@ -206,6 +210,10 @@ export class StepTasks {
     const failures = this.#attempts.of(name).failures + 1
     const backoffMs = this.#takeBackoffMs(execution) ?? backoffAfter(failures)
     const isEndless = backoffMs === Number.POSITIVE_INFINITY
+    if (!isEndless && isBudgetError(error)) {
+      this.#listener.onOverBudget(error)
+      return
+    }
     const isTimeout = error !== undefined && error === run.timeout
     if (isTimeout) this.timedOut = Math.max(this.timedOut ?? 0, failures)
     // The recorded failure of an inner step would only be replayed by another attempt.
