@@ -343,6 +343,20 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/later'))
     })
 
+    it('prefers a newer archive to a survivor', async () => {
+      await using replicas = new ArchivedReplicas()
+      const [leader, follower, survivor] = await replicas.three()
+      await confirm(replicas, survivor, '/first')
+      const { clusterId } = survivor.coord.member
+      replicas.isolate(survivor)
+      await confirm(replicas, leader, '/confirmed')
+      replicas.crash(leader, follower)
+      await replicas.waitFor(
+        () => survivor.coord.member.clusterId !== clusterId && survivor.coord.state === 'connected',
+      )
+      assert.ok(await has(replicas, survivor, '/confirmed'))
+    })
+
     it('waits if a survivor has reached the mark, but its store has not', async () => {
       await using replicas = new ArchivedReplicas()
       const { objects } = replicas

@@ -86,6 +86,15 @@ class Run {
       'a clean stop': () => this.#stopCleanly(),
       'a crash of all replicas': async () => this.#crashAll(),
       'a crash of some replicas': async () => replicas.crash(...this.#running.filter(() => random.chance(0.6))),
+      'a survivor that is behind the archive': async () => {
+        while (this.#running.length < 3) await this.#start()
+        await this.#recover()
+        const survivor = random.pick(this.#running.filter(({ coord }) => coord.member.role !== 'leader'))
+        const heal = replicas.isolate(survivor)
+        await replicas.advance(random.between(1000, 4000))
+        replicas.crash(...this.#running.filter((replica) => replica !== survivor))
+        heal()
+      },
       'a crash during the first snapshot': async () => {
         this.#crashAll()
         const { cluster } = replicas.record
