@@ -35,6 +35,9 @@ export const silenceMaxMsOf = (timeoutMs: number): number => Math.min(timeoutMs 
 export const waitingMaxMsOf = (timeoutMs: number, requestTimeoutMs: number): number =>
   Math.min(silenceMaxMsOf(timeoutMs), Math.max(1000, requestTimeoutMs / 2))
 
+/** The remaining session lease at which a client stops waiting for a slowly arriving message, and fails over. */
+export const failoverReserveMsOf = (timeoutMs: number): number => timeoutMs / 8
+
 /**
  * How long a client stays with a member that has no quorum before failing over to another member. It is long enough for
  * a normal leader election to finish.

@@ -19,7 +19,7 @@ import type { Channel } from '../remote/protocol/channel.ts'
 import type { Refused } from '../remote/protocol/protocol.ts'
 import { fullGrant } from '../remote/server/grant.ts'
 import { RemoteHost } from '../remote/server/remote-host.ts'
-import { defaultServedLimits } from '../remote/server/serving.ts'
+import { localServedLimits } from '../remote/server/serving.ts'
 
 export interface HostServerOptions {
   readonly coord: Coord<unknown>
@@ -51,7 +51,7 @@ export class HostServer {
   constructor(options: HostServerOptions) {
     const { coord, served } = options
     this.#options = options
-    this.#sessions = new RemoteHost(coord.hosting, defaultServedLimits, served)
+    this.#sessions = new RemoteHost(coord.hosting, localServedLimits, served)
     this.#operators = new OperatorServer(coord, { served, hasStandby: () => this.#hasStandby })
   }
 

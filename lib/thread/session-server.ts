@@ -12,7 +12,7 @@ import type { Channel, ChannelHandlers } from '../remote/protocol/channel.ts'
 import type { ItemFrame, MemberMessage } from '../remote/protocol/protocol.ts'
 import { fullGrant } from '../remote/server/grant.ts'
 import { RemoteHost } from '../remote/server/remote-host.ts'
-import type { ClientHosting } from '../remote/server/serving.ts'
+import { type ClientHosting, localServedLimits } from '../remote/server/serving.ts'
 import type { GuardRegistry } from './guard-registry.ts'
 import { type MainClock, toMicros } from './main-clock.ts'
 import { isSessionNote, type SessionNote } from './session-notes.ts'
@@ -50,16 +50,19 @@ export class SessionServer {
       setRef: (isHeld) => own.setRef(isHeld),
     }
     const { hosting } = options
-    this.#host = new RemoteHost({
-      door,
-      clock,
-      get serving(): boolean {
-        return hosting.serving
+    this.#host = new RemoteHost(
+      {
+        door,
+        clock,
+        get serving(): boolean {
+          return hosting.serving
+        },
+        get lastZxid() {
+          return hosting.lastZxid
+        },
       },
-      get lastZxid() {
-        return hosting.lastZxid
-      },
-    })
+      localServedLimits,
+    )
   }
 
   serve(channel: Channel): void {

@@ -53,13 +53,16 @@ export function encodeValue(value: unknown): Uint8Array<ArrayBuffer> {
 
 function joined(): Uint8Array<ArrayBuffer> {
   endPart()
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  return concatenate(parts.splice(0))
+}
+
+export function concatenate(chunks: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
   let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
+  for (const chunk of chunks) {
+    whole.set(chunk, at)
+    at += chunk.length
   }
-  parts = []
   return whole
 }
 

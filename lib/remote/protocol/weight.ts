@@ -38,3 +38,7 @@ export const callWeightMax: number = 5 * 1024 * 1024
  * frame holds hundreds of small calls and takes about a millisecond to process.
  */
 export const frameWeightMax: number = 64 * 1024
+
+/** The range of the send window, which limits the unacknowledged weight in each direction. */
+export const windowWeightMin: number = frameWeightMax
+export const windowWeightMax: number = 4 * 1024 * 1024

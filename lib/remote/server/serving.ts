@@ -1,5 +1,6 @@
 /** The member interface that is needed to serve remote clients, and the default limits on their resource use. */
 import type { Hosting } from '../../ports/hosting.ts'
+import { windowWeightMax } from '../protocol/weight.ts'
 
 export type ClientHosting = Pick<Hosting, 'door' | 'clock' | 'lastZxid' | 'serving'> &
   Partial<Pick<Hosting, 'lostBy' | 'hasNode'>>
@@ -9,9 +10,11 @@ const MiB = 1024 * 1024
 export const defaultServedLimits = {
   // The maximum number of sessions whose clients are connected or may reconnect. Further clients are rejected.
   sessionsMax: 50_000,
-  // The send window: the approximate maximum of unacknowledged bytes. When it is full, further replies and calls are
+  // The maximum of the send window, in unacknowledged bytes. When the window is full, further replies and calls are
   // queued.
-  windowBytes: 4 * MiB,
+  windowBytes: windowWeightMax as number,
+  // Whether the window adapts to the connection's bandwidth, and large replies are fragmented.
+  adaptsToBandwidth: true,
   // The maximum size of one reply. It is also the slow-client threshold: a client that stops reading while more than
   // this many bytes are buffered is disconnected, and its buffered messages are discarded.
   unreadBytesMax: 64 * MiB,
@@ -31,3 +34,6 @@ export const defaultServedLimits = {
 }
 
 export type ServedLimits = typeof defaultServedLimits
+
+/** The limits for `thread` and `share`, where a late acknowledgement indicates a busy event loop and not a slow link. */
+export const localServedLimits: ServedLimits = { ...defaultServedLimits, adaptsToBandwidth: false }

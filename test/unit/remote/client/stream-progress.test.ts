@@ -6,7 +6,7 @@ import { UnansweredCalls, unanswered } from '../../../../lib/remote/client/unans
 describe('watch progress notifications on a remote client', () => {
   /** Creates a client with two open streams at zxid 1. */
   function setUp() {
-    const calls = new UnansweredCalls(1_000, true)
+    const calls = new UnansweredCalls({ timeoutMs: 10_000, requestTimeoutMs: 1_000 }, true)
     const answer = ({ id }: SessionCall): unknown =>
       calls.answer({ kind: 'reply', id, result: { type: 'done' }, zxid: 1n as Zxid })
     for (const stream of [1, 2]) {

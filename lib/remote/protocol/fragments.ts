@@ -1,0 +1,32 @@
+/**
+ * Splits a large reply or stream batch into fragments, so that session renewals can travel between them. Fragments are
+ * numbered, acknowledged and retransmitted like other items.
+ */
+import type { SessionItem } from '../../ports/session-link.ts'
+import type { Fragment } from './protocol.ts'
+import { concatenate, decodeValue, encodeValue } from './value-bytes.ts'
+import { frameWeightMax } from './weight.ts'
+
+/** Two fragments fit into a frame. */
+const fragmentBytes = frameWeightMax / 2 - 256
+
+export function fragmentsOf(item: SessionItem): Fragment[] {
+  const bytes = encodeValue(item)
+  const isReply = item.kind === 'reply'
+  const fragments: Fragment[] = []
+  for (let start = 0; start < bytes.length; start += fragmentBytes) {
+    const end = start + fragmentBytes
+    fragments.push({ kind: 'fragment', bytes: bytes.subarray(start, end), isReply, isLast: end >= bytes.length })
+  }
+  return fragments
+}
+
+export class Reassembly {
+  readonly #parts: Uint8Array[] = []
+
+  /** Returns the item after its last fragment. Throws if the item is malformed. */
+  add({ bytes, isLast }: Fragment): SessionItem | undefined {
+    this.#parts.push(bytes)
+    return isLast ? (decodeValue(concatenate(this.#parts.splice(0))) as SessionItem) : undefined
+  }
+}
