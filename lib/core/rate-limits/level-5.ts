@@ -1,5 +1,5 @@
 /**
- * The carry-over of permits at feature level 5, which only serves to replay logs of release 0.3.0 and to upgrade from it.
+ * The carry-over of permits at feature level 5, which only serves to replay logs of release 0.3.0.
  *
  * A period that has no permits yet inherits the permits of the next shorter period, in a *carried* list. If the shorter
  * period grants another permit later, the carried list is dropped. From feature level 6 on, carried lists are ignored.

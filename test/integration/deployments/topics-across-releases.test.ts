@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict'
 import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
+import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { featureLevels } from '../../../lib/core/zab/features.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { releasedWithClients } from '../../released/build.ts'
-import { until } from '../sockets/fixture.ts'
+import { released, releasedWithClients } from '../../released/build.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { until, World } from '../sockets/fixture.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 const options = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
@@ -52,3 +55,26 @@ for (const release of ['0.3.0', 'current'])
         assert.equal(await kept, release === 'current' ? true : 'COORD_UNIMPLEMENTED')
       }))
   })
+
+describe('an offline upgrade from release 0.3.0', () => {
+  it('delivers messages in order before the last voter has started', async () => {
+    await using world = new World()
+    const ports = await freePorts(3)
+    const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
+    const voters = ports.map((port) => ({ name: `voter-${port}`, listen: { port }, peers, folder: world.folder() }))
+    const old = await released('0.3.0')
+    const before = await Promise.all(
+      voters.map(({ folder, ...voter }) => old.joinEnsemble({ ...voter, storage: new old.FileStorage(folder) })),
+    )
+    await Promise.all(before.map((coord) => coord.close()))
+    const [coord] = await Promise.all(
+      voters.slice(1).map(({ folder, ...voter }) => world.join({ ...voter, storage: new FileStorage(folder) })),
+    )
+    assert.ok(coord !== undefined)
+    const received: unknown[] = []
+    await coord.topic('/t').subscribe((message) => received.push(message?.[0]))
+    await Promise.all(range(20).map((index) => coord.topic('/t').publish(Uint8Array.of(index))))
+    await until('all messages have arrived', () => received.length === 20)
+    assert.deepEqual([received, coord.session.level], [range(20), featureLevels['0.3.0']])
+  })
+})
