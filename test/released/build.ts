@@ -47,6 +47,12 @@ export function releasesSince(first: string): readonly string[] {
   return releases.slice(releases.indexOf(first))
 }
 
+/** The release that introduced each kind of store. */
+const storesSince = { file: '0.1.0', level: '0.1.0', share: '0.2.0-alpha.1', archive: '0.4.0' }
+
+export const storesOf = (release: string): string[] =>
+  Object.entries(storesSince).flatMap(([kind, first]) => (releasesSince(first).includes(release) ? kind : []))
+
 /**
  * Resolved against the working directory, which is the project root in all tests, so that bundles of this file find the
  * folder too.

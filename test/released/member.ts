@@ -2,14 +2,15 @@
  * A process of an ensemble that is being upgraded. It writes continuously, both independently and under a shared lock,
  * submits and runs jobs, and reports each acknowledgement to its parent.
  *
- * Arguments: the release (`current` for these sources), name, port, all ports, directory, and optionally `thread` to
- * run the member in a worker thread. If the list of ports is empty, the member keeps its data in memory, and the
- * directory holds a bootstrap lease.
+ * Arguments: the release (`current` for these sources), name, port, all ports, directory, `thread` or `process`, and
+ * optionally the directory of an archive. If the list of ports is empty, the member keeps its data in memory, and the
+ * first directory holds a bootstrap lease.
  */
 
 import { FileStorage } from '../../adapters/storage-file/index.ts'
 import { joinEnsemble } from '../../lib/index.ts'
 import { released } from './build.ts'
+import { archiveOptions } from './file-archive.ts'
 import { fileLease } from './file-lease.ts'
 
 /**
@@ -26,17 +27,18 @@ export interface Report {
   readonly failed?: string
 }
 
-const [, , release = '', name = '', port, ports = '', folder = '', place] = process.argv
+const [, , release = '', name = '', port, ports = '', folder = '', place, archive] = process.argv
 const library = release === 'current' ? { FileStorage, joinEnsemble } : await released(release)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const report = (message: Report): void => void process.send?.(message)
 
 const coord = await library.joinEnsemble({
   name,
-  listen: { port: Number(port) },
+  listen: { host: '127.0.0.1', port: Number(port) },
   ...(ports === ''
     ? { bootstrap: fileLease(folder) }
     : { peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`), storage: new library.FileStorage(folder) }),
+  ...(archive === undefined ? {} : archiveOptions(archive)),
   valueEncoding: 'json',
   requestTimeoutMs: 60_000,
   ...(place === 'thread' ? { thread: true } : {}),

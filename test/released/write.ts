@@ -1,5 +1,5 @@
 /**
- * Writes a release's stores, snapshot file and lease record, which later releases must be able to open: `npx tsx
+ * Writes a release's stores, archive, snapshot file and lease record, which later releases must be able to open: `npx tsx
  * test/released/write.ts 0.2.0-alpha.1`. Each store comes from a killed process. Files are compressed individually,
  * because most of a log segment is empty.
  *
@@ -17,9 +17,11 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
 import type * as sessions from '../../adapters/session-store/index.ts'
-import { installed, released, releasesSince } from './build.ts'
+import { installed, released, releasesSince, storesOf } from './build.ts'
+import { replicaOptions } from './file-archive.ts'
 import { fileLease } from './file-lease.ts'
 import { fillLater, type Moment } from './later-recipes.ts'
+import { fillStepAttempts } from './step-attempts.ts'
 import { fillTree, readTree } from './tree.ts'
 import { fillWorkflows } from './workflows.ts'
 
@@ -30,8 +32,7 @@ else await runMember()
 
 async function writeAll(): Promise<void> {
   const temporary = mkdtempSync(join(tmpdir(), 'embedded-coord-released-'))
-  // Release 0.1.0 had no shared members.
-  for (const each of release === '0.1.0' ? ['file', 'level'] : ['file', 'level', 'share']) {
+  for (const each of storesOf(release)) {
     const store = join(temporary, each)
     const child = fork(fileURLToPath(import.meta.url), [release, each, store])
     const [nodes] = await once(child, 'message')
@@ -60,18 +61,27 @@ async function runMember(): Promise<void> {
   const place =
     kind === 'share'
       ? { share: folder }
-      : { name: 'one', storage: kind === 'file' ? new FileStorage(folder) : new ClassicLevel(folder) }
-  const coord = await joinEnsemble({ ...place, sessionTimeoutMs: 2000 })
+      : kind === 'archive'
+        ? replicaOptions(folder)
+        : { name: 'one', storage: kind === 'file' ? new FileStorage(folder) : new ClassicLevel(folder) }
+  let coord = await joinEnsemble({ ...place, sessionTimeoutMs: 2000 })
   const later = join(installed(release), 'dist/adapters/session-store/index.js')
   const fill = async (moment: Moment): Promise<void> => {
     if (!existsSync(later)) return
     const { sessionStore } = (await import(pathToFileURL(later).href)) as typeof sessions
     await fillLater(coord, sessionStore, moment)
     if (releasesSince('0.3.0').includes(release)) await fillWorkflows(coord, moment)
+    if (releasesSince('0.4.0').includes(release)) await fillStepAttempts(coord, moment)
   }
   await fill('early')
   await fillTree(coord)
+  if (kind === 'archive') {
+    // The next ensemble starts its series with a snapshot, which has the early data.
+    await coord.close({ timeoutMs: 0 })
+    coord = await joinEnsemble({ ...place, sessionTimeoutMs: 2000 })
+  }
   await fill('late')
+  if (kind === 'archive') await coord.durably(() => coord.create('/archived'))
   if (kind === 'file') await coord.exportSnapshot(`${folder}.snapshot`)
   process.send?.(await readTree(coord))
 }

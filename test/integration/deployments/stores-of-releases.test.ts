@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { mock } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { gunzipSync } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
@@ -16,9 +17,12 @@ import { zxidFrom } from '../../../lib/base/zxid.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { Storage } from '../../../lib/ports/storage.ts'
 import { doubtIn, doubtName, encodeDoubt } from '../../../lib/runtime/store/doubt-note.ts'
-import { released, releases, releasesSince } from '../../released/build.ts'
+import { SystemClock } from '../../../lib/runtime/time/system-clock.ts'
+import { released, releases, releasesSince, storesOf } from '../../released/build.ts'
+import { replicaOptions } from '../../released/file-archive.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import { laterRecipesGoOn, moments } from '../../released/later-recipes.ts'
+import { checkStepAttempts } from '../../released/step-attempts.ts'
 import { readTree } from '../../released/tree.ts'
 import { checkWorkflows } from '../../released/workflows.ts'
 import { until, World } from '../sockets/fixture.ts'
@@ -44,10 +48,19 @@ function expectedTree(release: string, kind: string): unknown {
   return JSON.parse(unpacked(join(folderOf(release), `${kind}-store.json.gz`)).toString())
 }
 
+/** Sets the wall clock to the time of an archive's last write, because the downtime counts towards its TTLs. */
+function atTimeOfArchive(release: string): Disposable {
+  const tree = expectedTree(release, 'archive') as { '/archived': { stat: { ctime: number } } }
+  const ageMs = Date.now() - tree['/archived'].stat.ctime
+  const wallNow = mock.method(SystemClock.prototype, 'wallNow', () => Date.now() - ageMs)
+  return { [Symbol.dispose]: () => wallNow.mock.restore() }
+}
+
 async function recipesGoOn(coord: Coord, release: string): Promise<void> {
   if (releasesSince('0.2.0-alpha.2').includes(release))
     for (const moment of moments) await laterRecipesGoOn(coord, sessionStore, moment)
   if (releasesSince('0.3.0').includes(release)) for (const moment of moments) await checkWorkflows(coord, moment)
+  if (releasesSince('0.4.0').includes(release)) for (const moment of moments) await checkStepAttempts(coord, moment)
   const item = await coord.queue('/mails').take()
   assert.equal(text(item.value), 'first')
   await item.done()
@@ -68,14 +81,15 @@ async function recipesGoOn(coord: Coord, release: string): Promise<void> {
 
 for (const release of releases) {
   describe(`data written by release ${release}`, () => {
-    // Release 0.1.0 had no shared members.
-    for (const kind of release === '0.1.0' ? ['file', 'level'] : ['file', 'level', 'share'])
+    for (const kind of storesOf(release))
       it(`is intact and usable after the ${kind} store is opened and reopened`, async function () {
         if (kind === 'share' && process.platform !== 'linux') this.skip()
+        using _clock = kind === 'archive' ? atTimeOfArchive(release) : undefined
         await using world = new World()
         const folder = unpackStore(release, kind, world.folder())
         const open = (): Promise<Coord> => {
           if (kind === 'share') return world.join({ share: folder })
+          if (kind === 'archive') return world.join(replicaOptions(folder))
           const storage = kind === 'file' ? new FileStorage(folder) : new ClassicLevel(folder)
           return world.join({ name: 'one', storage })
         }

@@ -9,6 +9,7 @@ import { encodeRecord } from '../../../lib/core/lease/record.ts'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { lastRelease } from '../../released/build.ts'
+import { archiveOptions } from '../../released/file-archive.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import type { Report } from '../../released/member.ts'
 import { built } from '../../support/bundle.ts'
@@ -120,33 +121,51 @@ describe('a rolling upgrade from the previous release under load', () => {
     await assertNoWriteIsLost(coord as Coord, all)
   })
 
-  it('keeps the ensemble, its writes and its locks when replicas with a bootstrap lease are replaced', async () => {
-    await using world = new World()
-    const folder = world.folder()
-    await using children = new Children()
-    const all: Member[] = []
-    const start = async (build: string): Promise<Member> => {
-      const place = all.length % 3 === 1 ? 'thread' : 'process'
-      const member = new Member(children, [build, `replica-${all.length}`, '0', '', folder, place])
-      all.push(member)
-      await member.isReady()
-      return member
-    }
-    // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
-    const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 30_000, isClosed: true }
-    await fileLease(folder).replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
-    const members = [await start(lastRelease), await start(lastRelease), await start(lastRelease)]
-    // Each new replica starts before the oldest one stops, as in a Deployment. The second is a partial rollback.
-    for (const build of ['current', lastRelease, 'current', 'current', 'current']) {
-      members.push(await start(build))
-      await members.shift()?.end()
-      for (const member of members) await member.goesOn()
-    }
-    const coord = await world.join({ listen: { port: 0 }, bootstrap: fileLease(folder) })
-    await until('the feature level rises', () => coord.session.level === featureLevel)
-    for (const member of members) await member.end()
-    assertConsistent(all)
-    assert.equal(coord.member.predecessor?.clusterId, closed.cluster)
-    await assertNoWriteIsLost(coord, all)
-  })
+  for (const hasArchive of [false, true])
+    it(`keeps the ensemble, its writes and its locks when replicas with ${hasArchive ? 'an archive' : 'a bootstrap lease'} are replaced`, async () => {
+      await using world = new World()
+      const archive = world.folder()
+      const folder = world.folder()
+      await using children = new Children()
+      const all: Member[] = []
+      const start = async (build: string): Promise<Member> => {
+        const place = all.length % 3 === 1 && !hasArchive ? 'thread' : 'process'
+        const member = new Member(children, [
+          build,
+          `replica-${all.length}`,
+          '0',
+          '',
+          folder,
+          place,
+          ...(hasArchive ? [archive] : []),
+        ])
+        all.push(member)
+        await member.isReady()
+        return member
+      }
+      // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
+      const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 30_000, isClosed: true }
+      await fileLease(folder).replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
+      const members = [await start(lastRelease), await start(lastRelease), await start(lastRelease)]
+      // Each new replica starts before the oldest one stops, as in a Deployment. The second is a partial rollback.
+      for (const build of ['current', lastRelease, 'current', 'current', 'current']) {
+        members.push(await start(build))
+        await members.shift()?.end()
+        for (const member of members) await member.goesOn()
+      }
+      const options = {
+        listen: { host: '127.0.0.1', port: 0 },
+        bootstrap: fileLease(folder),
+        ...(hasArchive ? archiveOptions(archive) : {}),
+      }
+      const coord = await world.join(options)
+      await until('the feature level rises', () => coord.session.level === featureLevel)
+      for (const member of members) await member.end()
+      assertConsistent(all)
+      assert.equal(coord.member.predecessor?.clusterId, closed.cluster)
+      await assertNoWriteIsLost(coord, all)
+      if (!hasArchive) return
+      await coord.close()
+      await assertNoWriteIsLost(await world.join(options), all)
+    })
 })
