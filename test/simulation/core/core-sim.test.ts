@@ -20,6 +20,10 @@ describe('the consensus core under random faults', () => {
     })
   }
 
+  it("commits while the leader's disk hangs", () => {
+    assert.ok(runOrTell(914_492).marks.has('world.core'))
+  })
+
   it('is deterministic for a given seed', () => {
     for (const seed of [first, first + 1]) {
       assert.deepEqual(runSeed(seed), results[seed - first] ?? runSeed(seed))

@@ -104,13 +104,25 @@ function healToCore(world: World, faults: Faults, isHard: boolean): void {
   world.mark('world.core')
   faults.stopFor(core, isHard)
   world.isCalm = true
-  if (!world.runFor(healingMs, () => isLedByQuorum(world))) throw new Violation('Liveness', stuck(world, 'led'))
+  if (!isLedByQuorum(world)) throw new Violation('Liveness', stuck(world, 'led'))
   world.isCalm = false
 }
 
-/** Whether a leader serves with a quorum and can write. The quorum may include members outside the core. */
-function isLedByQuorum({ leader, running, now }: World): boolean {
-  if (leader?.status?.serving !== true || leader.diskStalledUntil > now) return false
+/** Runs the world until a leader has committed a new write. Returns whether it did so before a hung disk recovers. */
+function isLedByQuorum(world: World): boolean {
+  const deadline = world.now + healingMs - 1
+  while (world.now < deadline && world.run(deadline, () => isQuorumServing(world))) {
+    const leader = world.leader as SimMember
+    const id = leader.host.openSession(1000)
+    const isCommitted = (): boolean => leader.peer?.state.sessions.list().some((session) => session.id === id) === true
+    if (world.run(Math.min(deadline, world.now + 2000), isCommitted)) return true
+  }
+  return false
+}
+
+/** Whether a leader serves with a quorum. The quorum may include members outside the core. */
+function isQuorumServing({ leader, running }: World): boolean {
+  if (leader?.status?.serving !== true) return false
   const led = new Set(
     running.filter(({ status }) => status?.serving && status.leader?.id === leader.id).map(({ id }) => id),
   )

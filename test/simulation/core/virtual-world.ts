@@ -81,7 +81,7 @@ export abstract class VirtualWorld {
     }
     if (done?.()) return true
     this.now = Math.max(this.now, until)
-    return false
+    return done?.() === true
   }
 
   runFor(duration: number, done?: () => boolean): boolean {
