@@ -142,6 +142,19 @@ describe('kubernetesLease', () => {
     assert.equal(await lease.replace('first', 'second', signal), false)
   })
 
+  test('returns false from replace() if the Lease has been deleted since it was read', async ({
+    lease,
+    replies,
+    requests,
+  }) => {
+    replies.push(found('first'), notFound('leases'), notFound('leases'))
+    assert.equal(await lease.replace('first', 'second', signal), false)
+    assert.deepEqual(
+      requests.map(({ line }) => line.split(' ')[0]),
+      ['GET', 'PUT', 'GET'],
+    )
+  })
+
   test('rejects replace() if unrelated updates to the Lease object keep causing HTTP 409 conflicts', async ({
     lease,
     replies,
