@@ -1,7 +1,8 @@
 /**
  * Runs groups of tests. A group is a folder of test/, and a filter is any part of a file's path:
  *
- *     npm test                                       unit, behaviour and repo
+ *     npm test                                       unit, behaviour and repo, without the tests tagged @slow
+ *     npm run test:slow                              only their tests that are tagged @slow
  *     npm run test:unit -- recipes/locks api/        only files that match a filter
  *     npm run test:interop -- --skip systems         all files but those that match
  *     npm test -- --grep 'fencing token'             only tests whose title matches
@@ -14,9 +15,9 @@ import { commandLineOf } from './support/command-line.ts'
 
 /** How many files of each group run at a time. */
 const groups: Readonly<Record<string, number>> = {
-  unit: 3,
-  behaviour: 3,
-  repo: 3,
+  unit: 2,
+  behaviour: 2,
+  repo: 2,
   simulation: 2,
   integration: 2,
   interop: 1,
@@ -30,6 +31,8 @@ const inEveryMode =
 const { values, positionals: filters } = commandLineOf(import.meta.filename, {
   group: { type: 'string', multiple: true, default: Object.keys(groups) },
   skip: { type: 'string', multiple: true, default: [] },
+  jobs: { type: 'string' },
+  speed: { type: 'string' },
   grep: { type: 'string' },
   reporter: { type: 'string', default: 'spec' },
 })
@@ -56,13 +59,17 @@ for (const filter of [...filters, ...values.skip])
 
 const matches = (file: string, parts: readonly string[]): boolean => parts.some((part) => file.includes(part))
 const files = all.filter((file) => (filters.length === 0 || matches(file, filters)) && !matches(file, values.skip))
-const jobs = Math.min(files.length, ...jobLimits)
+const jobs = Math.min(files.length, values.jobs === undefined ? Math.min(...jobLimits) : Number(values.jobs))
+const speeds: Readonly<Record<string, string>> = { fast: '(?!.*@slow)', slow: '(?=.*@slow)' }
+const speed = values.speed === undefined ? '' : (speeds[values.speed] ?? fail('--speed must be fast or slow'))
+const grep = speed === '' ? values.grep : `^${speed}.*(?:${values.grep ?? ''})`
 const mocha = [
   'node_modules/mocha/bin/mocha.js',
   `--reporter=${values.reporter}`,
   ...(jobs > 1 ? ['--parallel', `--jobs=${jobs}`] : []),
   ...(hasMode ? ['--require=test/behaviour/modes/exceptions.ts'] : []),
   ...(process.env['NODE_V8_COVERAGE'] ? ['--require=test/support/keep-coverage.ts'] : []),
-  ...(values.grep === undefined ? [] : [`--grep=${values.grep}`]),
+  ...(values.speed === 'fast' ? ['--timeout=60000', '--require=test/support/watchdog.ts'] : []),
+  ...(grep === undefined ? [] : [`--grep=${grep}`]),
 ]
 process.exitCode = spawnSync(process.execPath, [...mocha, ...files], { stdio: 'inherit' }).status ?? 1

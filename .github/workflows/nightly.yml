@@ -1,4 +1,4 @@
-# Runs the full pipeline, including random seeds, and reports coverage. A failed simulation prints its seed.
+# Starts the full run, and reports coverage. A failed simulation prints its seed.
 name: Nightly
 on:
   schedule:
@@ -8,9 +8,7 @@ permissions:
   contents: read
 jobs:
   full:
-    uses: ./.github/workflows/ci.yml
-    with:
-      full: true
+    uses: ./.github/workflows/full.yml
   coverage:
     runs-on: ubuntu-latest
     timeout-minutes: 60

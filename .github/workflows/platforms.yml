@@ -1,4 +1,4 @@
-# Runs the fast tests and the README's programs on real macOS and Windows machines. .ci/run uses a simulation and Wine.
+# Runs the unit tests and the README's programs on real macOS and Windows machines. The full run imitates them.
 name: Platforms
 on:
   push:
@@ -25,5 +25,6 @@ jobs:
       - run: npm ci
       - run: npm start
       - run: npm test
+      - run: npm run test:slow
       - name: Run the README's programs in a new project
         run: npm run test:package -- first-steps

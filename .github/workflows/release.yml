@@ -8,6 +8,8 @@ permissions:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+  full:
+    uses: ./.github/workflows/full.yml
   pack:
     runs-on: ubuntu-latest
     timeout-minutes: 30
@@ -26,7 +28,7 @@ jobs:
           path: release
   # This job has the publishing credentials, so it neither checks out the repository nor installs dependencies.
   publish:
-    needs: [ci, pack]
+    needs: [ci, full, pack]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     environment: npm

@@ -11,6 +11,6 @@ const exceptions: Readonly<Record<string, string>> = {
 
 export const mochaHooks: Mocha.RootHookObject = {
   beforeEach(this: Mocha.Context): void {
-    if (Object.hasOwn(exceptions, this.currentTest?.title ?? '')) this.skip()
+    if (Object.hasOwn(exceptions, this.currentTest?.title.replace(' @slow', '') ?? '')) this.skip()
   },
 }

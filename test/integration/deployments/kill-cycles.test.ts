@@ -1,14 +1,15 @@
 /**
  * Repeatedly sends SIGKILL to one, two or all three durable members of an ensemble under load. Several ensembles run in
  * parallel because each is mostly idle; half use LevelDB and half use the file store. Set CYCLES=1000 for a long run,
- * and SEED to vary the run.
+ * and START to vary the run.
  */
 
 import { Prng } from '../../simulation/core/prng.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import { type App, Fleet } from '../processes/fleet.ts'
 
 const cycles = Number(process.env['CYCLES'] ?? 200)
-const seed = Number(process.env['SEED'] ?? 1)
+const seed = firstSeed()
 const ensembles = 4
 /** The delay between the writes of a process, which leaves CPU time for the other processes. */
 const paceMs = 15

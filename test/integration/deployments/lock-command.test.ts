@@ -7,9 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { Children } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { requireNamespaces, requireProgram } from '../../support/requirements.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
 import { until } from '../../support/until.ts'
-import { has, LockTests, ownSleep, pidOf, processesWith } from '../adapters/cli/locked.ts'
+import { LockTests, ownSleep, pidOf, processesWith } from '../adapters/cli/locked.ts'
 
 describe('embedded-coord lock', () => {
   let tests: LockTests
@@ -59,9 +60,7 @@ describe('embedded-coord lock', () => {
 
   describe('embedded-coord lock on a terminal', () => {
     before(function () {
-      if (has('script')) return
-      for (const test of this.test?.parent?.tests ?? []) test.title += ' (needs script: Debian package bsdutils)'
-      this.skip()
+      requireProgram(this, 'script', 'bsdutils')
     })
 
     it('gives the command access to the terminal, so that it can prompt for a password', async () => {
@@ -336,10 +335,7 @@ describe('embedded-coord lock', () => {
       }))
 
     it('exits with code 143 on SIGTERM when it runs as PID 1 in a container', async function () {
-      if (process.getuid?.() !== 0 || !has('unshare')) {
-        if (this.test !== undefined) this.test.title += ' (needs root and unshare: Debian package util-linux)'
-        this.skip()
-      }
+      requireNamespaces(this)
       // Without --mount-proc, /proc shows the process ids of the outer namespace.
       for (const options of ['-p -f', '-p -f --mount-proc']) {
         const shell = tests.shell(`unshare ${options} $lock ${path} -- sh -c '(sleep 0.5; echo last) & kill -TERM $$'`)

@@ -3,12 +3,13 @@
  * acquire the lock until the holder knows that it has lost the lock.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { built } from '../../support/bundle.ts'
 import { now, Programs } from '../../support/children.ts'
+import { requireNamespaces } from '../../support/requirements.ts'
 import type { Folder } from '../../support/temp-folder.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
@@ -142,7 +143,7 @@ describe('a shared member whose directory is replaced while a lock is held', () 
 
   for (const { title, alias = false, before = [], replace } of situations) {
     it(title, async function () {
-      if (before.length > 0 && spawnSync('unshare', ['-m', '-n', 'true']).status !== 0) this.skip()
+      if (before.length > 0) requireNamespaces(this)
       using top = new TempFolder()
       await using shared = new Shared(top)
       await (await joinEnsemble({ share: shared.share })).close()

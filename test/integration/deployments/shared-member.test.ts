@@ -14,6 +14,7 @@ import { Bundle } from '../../support/bundle.ts'
 import { kill } from '../../support/children.ts'
 import { copyInUse } from '../../support/copy-in-use.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { requireNamespaces } from '../../support/requirements.ts'
 import { rejectsWithCause } from '../../support/stalls.ts'
 import { folderFor, TempFolder } from '../../support/temp-folder.ts'
 import { killStarted, started } from '../processes/sharer.ts'
@@ -255,7 +256,7 @@ describe('a member shared between processes, under process and disk failures', (
     const mount = `mount -t tmpfs -o size=12m,mode=700 tmpfs ${folder.path}`
     const namespace = (command: string): string[] => ['--mount', 'sh', '-c', `${mount} && ${command}`]
     // Mounting needs a privileged user.
-    if (spawnSync('unshare', namespace('true')).status !== 0) this.skip()
+    requireNamespaces(this)
     const { status, stdout } = spawnSync(
       'unshare',
       namespace(`exec ${process.execPath} --import tsx test/integration/processes/full-disk.ts ${folder.path}`),

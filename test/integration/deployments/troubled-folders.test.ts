@@ -1,10 +1,10 @@
 /** One of three member processes (moved-app.ts) has its directory moved away or its disk filled while it runs. */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from 'node:fs'
 import { kill } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { requireNamespaces } from '../../support/requirements.ts'
 import { Orders } from './orders.ts'
 
 const program = ['--import', 'tsx', 'test/integration/deployments/moved-app.ts']
@@ -76,7 +76,7 @@ describe('a running member whose directory is moved away', () => {
 describe('a member whose disk is full', () => {
   it('warns, does not block the ensemble, and rejoins automatically once space is available', async function () {
     // Mounting a private file system requires privileges, which CI has.
-    if (spawnSync('unshare', ['--mount', 'true']).status !== 0) this.skip()
+    requireNamespaces(this)
     await using orders = new Orders(program, await freePorts(3))
     const own = orders.folder.at('orders-2')
     mkdirSync(own)

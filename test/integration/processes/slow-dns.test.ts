@@ -3,9 +3,10 @@
  * to loopback.
  */
 import assert from 'node:assert/strict'
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { freePorts } from '../../support/free-ports.ts'
+import { requireProgram } from '../../support/requirements.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
 const getaddrinfo = `
@@ -45,7 +46,8 @@ describe('DNS lookups that hang', () => {
   const folder = folderFor('all')
 
   it('block neither the application nor the connections to known hosts', async function () {
-    if (process.platform !== 'linux' || spawnSync('cc', ['--version']).status !== 0) this.skip()
+    if (process.platform !== 'linux') this.skip()
+    requireProgram(this, 'cc', 'gcc')
     const library = folder.at('getaddrinfo.so')
     execFileSync('cc', ['-shared', '-fPIC', '-xc', '-', '-o', library], { input: getaddrinfo })
     const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '--eval', program], {

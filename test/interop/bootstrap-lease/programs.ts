@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { skipOrFail } from '../../support/requirements.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
 const searchPath = (process.env['PATH'] ?? '').split(delimiter)
@@ -79,10 +80,7 @@ export function programPath(store: Server, name: string): string {
   return join(installation.directory, name)
 }
 
-/** Skips the current test or suite, and prints the reason, if the store's server is unavailable. */
 export function requireStore(context: Mocha.Context, store: Server): void {
   const { reason } = installationOf(store)
-  if (reason === undefined) return
-  console.log(`      skipped, since ${reason}`)
-  context.skip()
+  if (reason !== undefined) skipOrFail(context, reason)
 }

@@ -10,7 +10,7 @@ import { dirname, join, relative } from 'node:path'
 import { until } from '../../integration/sockets/fixture.ts'
 import { Bundle } from '../../support/bundle.ts'
 import { stop } from '../../support/children.ts'
-import { requireProgram } from './program.ts'
+import { requireNamespaces, requireProgram } from '../../support/requirements.ts'
 
 const source = 'test/interop/ecosystem/contained.ts'
 const ip = (...args: string[]): void => void execFileSync('ip', args, { stdio: 'pipe' })
@@ -89,9 +89,7 @@ describe('deployment in containers', () => {
     if (process.platform !== 'linux') this.skip()
     requireProgram(this, 'ip', 'iproute2')
     requireProgram(this, 'setpriv', 'util-linux')
-    if (spawnSync('unshare', ['--mount', '--net', 'true']).status === 0) return
-    console.log('      skipped, since this user may not create namespaces')
-    this.skip()
+    requireNamespaces(this)
   })
 
   it('members find each other, serve local clients, save snapshots, and replace a killed member', async () => {

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
-import { Neighbour, requireProgram } from './program.ts'
+import { requireProgram } from '../../support/requirements.ts'
+import { Neighbour } from './program.ts'
 
 /**
  * Installs packages into a temporary directory before the current suite. `source` is a module that re-exports the parts

@@ -1,19 +1,12 @@
 /** Runs third-party programs, each with its own configuration and directory, and stops them when the test ends. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { until } from '../../integration/sockets/fixture.ts'
 import { outputOf, stop } from '../../support/children.ts'
-
-/** Skips the test with a notice if the program is not installed. */
-export function requireProgram(context: Mocha.Context, program: string, debianPackage: string = program): void {
-  if (spawnSync('which', [program]).status === 0) return
-  console.log(`      skipped, since ${program} is missing: apt-get install -y ${debianPackage}`)
-  context.skip()
-}
 
 export interface NeighbourOptions {
   readonly program: string

@@ -13,8 +13,9 @@ import { Collector } from '../../integration/adapters/metrics/otlp.ts'
 import { founders, until, World } from '../../integration/sockets/fixture.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn, portOf } from '../../support/loopback.ts'
+import { requireProgram } from '../../support/requirements.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
-import { Neighbour, requireProgram } from './program.ts'
+import { Neighbour } from './program.ts'
 
 /** The alert rules, with their `for` durations shortened from minutes to seconds. */
 const rules = readFileSync('examples/monitoring/alert-rules.yaml', 'utf8').replaceAll(/for: \d+m/g, 'for: 2s')

@@ -12,7 +12,8 @@ import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
 import { until } from '../../integration/sockets/fixture.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { Neighbour, type NeighbourOptions, requireProgram } from './program.ts'
+import { requireProgram } from '../../support/requirements.ts'
+import { Neighbour, type NeighbourOptions } from './program.ts'
 
 const secret = 'for this test only'
 

@@ -1,6 +1,7 @@
 /** Runs ClickHouse's replicated tables on embedded-coord and on ZooKeeper, and migrates them in both directions. */
 import assert from 'node:assert/strict'
 import { runCli } from '../../integration/adapters/run-cli.ts'
+import { skipOrFail } from '../../support/requirements.ts'
 import { ClickHouse, hasClickHouse } from './click-house.ts'
 import { Coordination, coordinations, longestPause } from './coordination.ts'
 
@@ -10,8 +11,7 @@ const summary = 'SELECT count(), sum(id) FROM log'
 describe('ClickHouse with two replicas', () => {
   before(function () {
     if (hasClickHouse()) return
-    console.log('skipped: needs the package clickhouse-server')
-    this.skip()
+    skipOrFail(this, 'this test needs the package clickhouse-server')
   })
 
   const inserted = async (replicas: readonly ClickHouse[], from: number, count: number): Promise<void> => {

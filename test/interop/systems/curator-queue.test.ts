@@ -7,6 +7,7 @@ import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { runCli } from '../../integration/adapters/run-cli.ts'
+import { skipOrFail } from '../../support/requirements.ts'
 import { Coordination } from './coordination.ts'
 
 const jars = ['curator-recipes', 'curator-framework', 'curator-client', 'zookeeper', 'guava', 'slf4j-api']
@@ -15,8 +16,7 @@ const classPath = jars.map((jar) => `/usr/share/java/${jar}.jar`)
 describe('a Curator queue', () => {
   before(function () {
     if (classPath.every(existsSync)) return
-    console.log('skipped: needs the packages libcurator-recipes-java, libzookeeper-java and default-jdk-headless')
-    this.skip()
+    skipOrFail(this, 'this test needs the packages libcurator-recipes-java, libzookeeper-java and default-jdk-headless')
   })
 
   it('keeps its items and their order when migrated from ZooKeeper to embedded-coord and back', async () => {

@@ -1,5 +1,6 @@
 /** Checks that Debian's Patroni maintains a single PostgreSQL primary on embedded-coord, as it does on ZooKeeper. */
 import assert from 'node:assert/strict'
+import { skipOrFail } from '../../support/requirements.ts'
 import { coordinations, longestPause } from './coordination.ts'
 import { hasPatroni, PatroniNode } from './patroni.ts'
 
@@ -12,8 +13,7 @@ const works = (query: Promise<unknown>): Promise<boolean> =>
 describe('Patroni with two PostgreSQL servers', () => {
   before(function () {
     if (hasPatroni()) return
-    console.log('skipped: needs root, and the packages patroni and postgresql-15')
-    this.skip()
+    skipOrFail(this, 'this test needs root, and the packages patroni and postgresql-15')
   })
 
   for (const [name, start] of coordinations) {

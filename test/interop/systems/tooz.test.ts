@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
 import { promisify } from 'node:util'
+import { skipOrFail } from '../../support/requirements.ts'
 import { coordinations } from './coordination.ts'
 
 /** Debian's Python interpreter. Other installations would not find the packages from apt. */
@@ -10,8 +11,7 @@ const python = '/usr/bin/python3'
 describe("OpenStack's tooz coordination library", () => {
   before(function () {
     if (spawnSync(python, ['-c', 'import tooz, kazoo']).status === 0) return
-    console.log('skipped: needs the packages python3-tooz and python3-kazoo')
-    this.skip()
+    skipOrFail(this, 'this test needs the packages python3-tooz and python3-kazoo')
   })
 
   it('behaves the same against embedded-coord as against ZooKeeper', async () => {

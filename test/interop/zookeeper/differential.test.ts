@@ -1,19 +1,19 @@
 /**
  * Runs the same random plans, through the same client, on Apache ZooKeeper 3.8 and on an in-memory member's gateway.
  * Results, error codes, stats, children and event order must match, except as listed in `deviations.ts`. Zxids are
- * compared by rank, and timestamps are ignored. The environment variables PLANS, SEED and SUBJECT restrict a run.
+ * compared by rank, and timestamps are ignored. The environment variables PLANS, START and SUBJECT restrict a run.
  */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { serveZooKeeper, type ZooKeeperGateway } from '../../../adapters/zookeeper/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import { compare, describeDifference, shrink } from './differential.ts'
 import { plans, type Subject } from './plan.ts'
 import { longSessionMs, startZooKeeper, superDigest, type ZooKeeperServer } from './server.ts'
 
 // The default CI run uses a fixed seed, because a change must not be rejected by chance.
-const isSeedFixed = Boolean(process.env['CI']) && !process.env['CI_FULL']
-const seed = Number(process.env['SEED'] ?? (isSeedFixed ? 1 : Date.now() % 1_000_000_000))
+const seed = firstSeed()
 const total = Number(process.env['PLANS'] ?? 2000)
 const stepsPerPlan = 50
 const parallel = 8
@@ -21,7 +21,7 @@ const parallel = 8
 /** The fraction of plans per subject. Expiry plans are rare because they wait for a session timeout. */
 const shares: Readonly<Record<Subject, number>> = { watches: 0.45, acls: 0.3, quotas: 0.21, expiry: 0.04 }
 
-describe(`differential test against ZooKeeper 3.8 (SEED=${seed})`, () => {
+describe(`differential test against ZooKeeper 3.8 (START=${seed})`, () => {
   let zookeeper: ZooKeeperServer
   let coord: Coord
   let gateway: ZooKeeperGateway
@@ -63,7 +63,7 @@ describe(`differential test against ZooKeeper 3.8 (SEED=${seed})`, () => {
       await Promise.all(Array.from({ length: parallel }, work))
       if (failed === undefined) return
       const { plan, difference } = await shrink(systems, all[failed] as (typeof all)[number])
-      assert.fail(`SEED=${seed}, plan ${failed}, ${describeDifference(plan, difference)}`)
+      assert.fail(`START=${seed}, plan ${failed}, ${describeDifference(plan, difference)}`)
     })
   }
 })

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { requireProgram } from '../../interop/ecosystem/program.ts'
 import { textOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installExample } from '../../support/install.ts'
+import { requireProgram } from '../../support/requirements.ts'
 import { Server } from '../tarball/scripts.ts'
 
 const page = textOf('docs/operations/systemd.md') + textOf('docs/operations/tls.md')

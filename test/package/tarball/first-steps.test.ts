@@ -1,6 +1,6 @@
 /**
  * Runs the README's programs as a new user would: in a folder created with `npm init -y` that has the package
- * installed, as ES modules and as CommonJS, on every supported Node.js version.
+ * installed, as ES modules and as CommonJS. The full run repeats them on every supported Node.js version.
  */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -21,7 +21,7 @@ describe("the README's quick start programs", () => {
   const platform = `${process.platform.replace('win32', 'win')}-${process.arch}`
   const binaries = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`
   const executable = process.platform === 'win32' ? 'node.exe' : 'node'
-  const versions = [22, 24, 26]
+  const versions = process.env['CI_FULL'] ? [22, 24, 26] : []
   let installed = ''
   let folder = ''
   const ready: TogetherProgram[] = []
@@ -46,8 +46,6 @@ describe("the README's quick start programs", () => {
       ['ES modules', 'mjs'],
       ['CommonJS', 'js'],
     ]) {
-      // runtimes/matrix.test.ts already runs the ES modules on the other versions.
-      if (version !== undefined && extension === 'mjs' && !process.env['CI_FULL']) continue
       it(`run as ${type} on ${version === undefined ? 'this Node' : `Node ${version}`}`, async () => {
         const node =
           version === undefined ? process.execPath : join(installed, `node_modules/node-${version}/bin/${executable}`)

@@ -3,10 +3,11 @@
  * test/simulation/core/core-sim.test.ts`.
  */
 import assert from 'node:assert/strict'
+import { firstSeed } from '../../support/seeds.ts'
 import { runSeed, type SeedResult } from './run-seed.ts'
 import { scheduleOf } from './schedule.ts'
 
-const first = Number(process.env['START'] ?? 1)
+const first = firstSeed()
 const count = Number(process.env['SEEDS'] ?? 2)
 const groupSize = 20
 

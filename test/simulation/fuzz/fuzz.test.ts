@@ -8,12 +8,13 @@ import type { Coord } from '../../../lib/coord/coord.ts'
 import { VirtualProcess } from '../../../lib/testing/process.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { World } from '../../../lib/testing/world.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { digestOfState } from '../../unit/core/tree/state.ts'
 import { visitGateway } from './gateway.ts'
 import { protocols, root, type Visited } from './protocols.ts'
 import { visitShared } from './sharers.ts'
 
-const seeds = Number(process.env['SEEDS'] ?? 30)
+const seeds = seedsToRun(30)
 
 /** Starts three members, runs `visit` against them once per seed, and checks that they stay healthy. */
 async function survive(
@@ -32,7 +33,7 @@ async function survive(
   const held = () => coords.map(({ hosting: { watchCount, sessionCount } }) => ({ watchCount, sessionCount }))
   const before = held()
   const advance = (ms: number): Promise<void> => world.scheduler.advance(ms)
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (const seed of seeds) {
     const random = new Random(seed, name)
     const coord = random.pick(coords)
     const address = peers[coords.indexOf(coord)] as string
@@ -42,7 +43,7 @@ async function survive(
     await visit({ coord, dial }, random, advance)
     const states = coords.map(({ state }) => state)
     assert.deepEqual(states, ['connected', 'connected', 'connected'], `seed ${seed}`)
-    if (seed % 10 > 0 && seed < seeds) continue
+    if (seed % 10 > 0 && seed !== seeds.at(-1)) continue
     await world.until(Promise.all(coords.map((one) => one.sync())), 'a sync', 10_000)
     const digests = new Set(machines.map(({ member }) => member && digestOfState(member.state)))
     assert.equal(digests.size, 1, `the states differ at seed ${seed}`)

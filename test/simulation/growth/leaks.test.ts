@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { ask, Children } from '../../support/children.ts'
-import { sampled } from '../../support/sampled.ts'
 import type { ChurnName, ChurnResult } from './churn.ts'
 
 /**
@@ -40,7 +39,7 @@ const names: readonly ChurnName[] = [
 ]
 
 describe('memory leak check', () => {
-  for (const name of sampled(names)) {
+  for (const name of names) {
     it(`the heap returns to its baseline after ${name}`, async () => {
       const { isFlat, growth } = await churn(name)
       assert.ok(isFlat, `growth per cycle, by round: ${growth.join(', ')} bytes`)

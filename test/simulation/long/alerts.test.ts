@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Recording, rulesFile } from '../../repo/monitoring/recording.ts'
 import { incidents, ordinaryDays, type Scene } from '../../repo/monitoring/scenes.ts'
+import { requireProgram } from '../../support/requirements.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
 /** The names of the alerts that fire at any time. */
@@ -38,9 +39,7 @@ async function firing({ options, happens }: Scene): Promise<string[]> {
 
 describe('alert rules', () => {
   before(function () {
-    if (spawnSync('promtool', ['--version']).error === undefined) return
-    console.log('      not tested, since promtool is missing: apt-get install -y prometheus')
-    this.skip()
+    requireProgram(this, 'promtool', 'prometheus')
   })
 
   for (const scene of incidents)

@@ -3,28 +3,24 @@
  * data.
  */
 import assert from 'node:assert/strict'
-import { parts, sampled } from '../../support/sampled.ts'
 import { crashesOf, tell, troublesOf } from '../world/boundaries.ts'
-
-/** With `SAMPLE`, at least a third of the cases still run. */
-const some = <T>(all: readonly T[]): readonly T[] => sampled(all, Math.min(parts, 3))
 
 describe('an ensemble with a fault injected at every storage operation', () => {
   it('LG16: loses no acknowledged write and never goes back to an older epoch after a crash', async () => {
-    const crashes = some(crashesOf(await tell()))
+    const crashes = crashesOf(await tell())
     for (const crash of crashes) assert.ok((await tell({ crash })).hasHappened)
     console.log(`      ${crashes.length} crashes`)
   })
 
   it('loses no acknowledged write when the disk fails but the process survives', async () => {
-    const troubles = some(troublesOf(await tell()))
+    const troubles = troublesOf(await tell())
     for (const trouble of troubles) assert.ok((await tell({ trouble })).hasHappened)
     console.log(`      ${troubles.length} failures`)
   })
 
   it('completes a restore from a snapshot despite a crash', async () => {
     const { snapshot: restoration } = await tell()
-    const crashes = some(crashesOf(await tell({ restoration }), 60))
+    const crashes = crashesOf(await tell({ restoration }), 60)
     for (const crash of crashes) assert.ok((await tell({ restoration, crash })).hasHappened)
     console.log(`      ${crashes.length} crashes`)
   })

@@ -10,6 +10,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { Random } from '../../../lib/testing/random.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
 
 const window = { changes: 200, bytes: 256 * 1024 }
@@ -102,7 +103,7 @@ async function runSeed(seed: number): Promise<void> {
 const byOffset = (a: Published, b: Published): number => Number(a.offset - b.offset)
 
 describe('topics under bursts, large values and client failover', () => {
-  const start = Number(process.env['START'] ?? 1)
+  const start = firstSeed()
   for (let seed = start; seed < start + Number(process.env['SEEDS'] ?? 2); seed += 1)
     it(`a connected subscriber that keeps up misses no messages (seed ${seed})`, () => runSeed(seed))
 })

@@ -1,9 +1,7 @@
 /**
  * Runs each recipe and operator workload in the seeded world with two concurrent faults that recur as soon as they end.
- * CI runs a sample of the recipes.
  */
 import assert from 'node:assert/strict'
-import { sampled } from '../../support/sampled.ts'
 import { operatedWorkloads } from '../world/operators/index.ts'
 import { runPlan } from '../world/run-plan.ts'
 import { scenarios } from '../world/scenarios.ts'
@@ -17,7 +15,7 @@ async function pass(scenario: string, seed: number): Promise<void> {
 }
 
 describe('an ensemble under two concurrent, recurring faults', () => {
-  for (const name of sampled(recipeNames))
+  for (const name of recipeNames)
     it(`preserves the guarantees of the ${name} workload`, () =>
       pass('troubles', recipeNames.indexOf(name) + recipeNames.length))
 

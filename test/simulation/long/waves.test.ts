@@ -1,12 +1,13 @@
 /** A rolling deployment with three voters and thirty in-memory observers, which restart in waves. */
 import assert from 'node:assert/strict'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import type { LifetimesMember } from '../core/lifetimes/lifetimes-member.ts'
 import { isServing } from '../core/lifetimes/run-lifetimes.ts'
 import { LifetimesWorld } from '../core/lifetimes/world.ts'
 import type { VirtualSpec } from '../core/virtual-member.ts'
 
-const seed = Number(process.env['START'] ?? 1)
+const seed = firstSeed()
 const observers = 30
 const waveSize = 10
 

@@ -1,6 +1,5 @@
 /** Creates mutated copies of the sources in a temporary directory. */
-import { createHash } from 'node:crypto'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -24,17 +23,6 @@ const parts = [
   'test/unit/core/tree/model.ts',
   'test/unit/core/tree/state.ts',
 ]
-
-/** A hash of the library's sources, identical on every machine. */
-export function numberOfSources(): number {
-  const hash = createHash('sha256')
-  for (const part of ['lib', 'adapters']) {
-    for (const file of readdirSync(join(root, part), { recursive: true, encoding: 'utf8' }).sort()) {
-      if (file.endsWith('.ts')) hash.update(readFileSync(join(root, part, file)))
-    }
-  }
-  return hash.digest().readUInt32LE()
-}
 
 /** Returns the mutated content of each edited file in `folder`. Throws if an edit does not apply. */
 export function changedFiles({ id, edits }: Mutant, folder: string = root): Map<string, string> {

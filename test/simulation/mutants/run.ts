@@ -5,7 +5,7 @@
  *     npm run mutants -- --only M16,M17          only these mutants
  *     npm run mutants -- --seeds 200             at most 200 seeds
  *     npm run mutants -- --replay                verify each kill, using its scenarios or recorded seeds
- *     npm run mutants -- --replay --sample 20    replay 1 in 20, selected by a hash of the sources (as in CI)
+ *     PART=1/3 npm run mutants -- --replay       replay the first of three parts
  *     npm run mutants -- --scenarios             only the scenarios: each must fail with its mutants applied
  *     npm run mutants -- --controls --seeds 50   only the harmless control edits: none may be flagged
  *
@@ -13,10 +13,11 @@
  * invalidate recorded seeds, so a replay falls back to other seeds.
  */
 import { optionsOf } from '../../support/command-line.ts'
+import { partOf } from '../../support/parts.ts'
 import { invariantNames } from '../core/invariants/index.ts'
 import { scenarios } from '../core/scenarios/index.ts'
 import { Bench, type Outcome } from './bench.ts'
-import { Copies, numberOfSources } from './copy.ts'
+import { Copies } from './copy.ts'
 import type { Mutant } from './mutant.ts'
 import { type RecordedKill, readRecord, writeRecord } from './record.ts'
 import { controls, coreMutants, scenarioMutants, worldMutants } from './table.ts'
@@ -29,18 +30,14 @@ const values = optionsOf(import.meta.filename, {
   replay: { type: 'boolean', default: false },
   controls: { type: 'boolean', default: false },
   scenarios: { type: 'boolean', default: false },
-  sample: { type: 'string', default: '1' },
   kills: { type: 'string', default: '2' },
   jobs: { type: 'string', default: '1' },
 })
 
 const only = values.only?.split(',')
-const parts = Number(values.sample)
-/** The sample depends only on the sources, so CI runs are reproducible. */
-const part = numberOfSources() % parts
 const ids = [...coreMutants, ...worldMutants, ...scenarioMutants, ...controls].map(({ id }) => id)
-const isOfPart = (id: string): boolean => ids.indexOf(id) % parts === part
-const isWanted = ({ id }: Mutant): boolean => (only === undefined || only.includes(id)) && isOfPart(id)
+const part = partOf(ids)
+const isWanted = ({ id }: Mutant): boolean => (only === undefined || only.includes(id)) && part.includes(id)
 const isShown = ({ id }: Mutant): boolean => scenarios.some(({ mutants: shown }) => shown?.includes(id))
 const all = [...coreMutants, ...worldMutants]
 const wanted = values.controls || values.scenarios ? [] : all.filter(isWanted)
@@ -199,6 +196,6 @@ if (!values.scenarios && !values.controls) {
 }
 if ([...mutants, ...putBack, ...harmless].length === 0) {
   failures += 1
-  console.log('nothing was tried: no mutant, scenario or control is of these names and of this sample')
+  console.log('nothing was tried: no mutant, scenario or control matches --only and PART')
 }
 if (failures > 0 || survivors > 0) process.exitCode = 1

@@ -1,13 +1,12 @@
 /**
- * Verifies that each mutant in test/simulation/mutants/test-mutants.ts is killed by the test file that it names. CI
- * runs a sample (test/support/sampled.ts).
+ * Verifies that each mutant in test/simulation/mutants/test-mutants.ts is killed by the test file that it names.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { sampled } from '../../support/sampled.ts'
+import { partOf } from '../../support/parts.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 import { applyEdit } from './mutant.ts'
 import { type TestMutant, testMutants } from './test-mutants.ts'
@@ -15,7 +14,7 @@ import { killedCode } from './verdict.ts'
 
 const copied = ['package.json', 'tsconfig.json', '.mocharc.json', 'lib', 'adapters', 'test']
 
-const mutants = sampled(testMutants)
+const mutants = partOf(testMutants)
 
 describe('mutation testing', () => {
   const folder = folderFor('all')

@@ -5,16 +5,17 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
 
 const sessionTimeoutMs = 20_000
-const seeds = Number(process.env['SEEDS'] ?? 12)
+const seeds = seedsToRun(12)
 
 describe('under worst-case clock drift', () => {
   /** Returns the longest time for which two processes held the lock. */
   async function overlap(isRemote: boolean): Promise<number> {
     let worst = 0
-    for (let seed = 1; seed <= seeds; seed += 1) {
+    for (const seed of seeds) {
       await using fleet = await Fleet.start({ seed, clockDrift: 0.001, join: { sessionTimeoutMs } })
       const { machines } = fleet
       const leader = machines.find(({ coord }) => coord?.member.role === 'leader')

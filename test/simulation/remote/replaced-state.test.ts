@@ -10,14 +10,15 @@ import assert from 'node:assert/strict'
 import { Random } from '../../../lib/testing/random.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
 import { Fleet } from '../../unit/remote/fleet.ts'
 
 const timeoutMs = 4000
-const seeds = Number(process.env['SEEDS'] ?? 2)
+const seeds = seedsToRun(2)
 
 describe('a member that restarts with an empty or outdated store', () => {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (const seed of seeds) {
     it(`never allows two lock holders: seed ${seed}`, async () => {
       const random = new Random(seed, 'replaced')
       const members = random.pick([1, 1, 3])

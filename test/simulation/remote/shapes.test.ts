@@ -12,13 +12,13 @@ import { RemoteHost } from '../../../lib/remote/server/remote-host.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
 import { Fleet } from '../../unit/remote/fleet.ts'
 import { VirtualHost } from '../../unit/remote/virtual-host.ts'
 
 const timeoutMs = 4000
-const start = Number(process.env['START'] ?? 1)
-const seeds = Number(process.env['SEEDS'] ?? 2)
+const seeds = seedsToRun(2)
 const ports = [0, 1, 2]
 /** The port on which the service listens in every topology. */
 const [firstPort = 0] = ports
@@ -167,7 +167,7 @@ class Service {
 }
 
 describe('a service that is redeployed with a different topology', () => {
-  for (let seed = start; seed < start + seeds; seed += 1) {
+  for (const seed of seeds) {
     it(`never allows two lock holders: seed ${seed}`, async () => {
       const random = new Random(seed, 'shapes')
       await using fleet = await Fleet.start({ members: 0, seed, delayMs: { min: 0, max: 5 }, clockDrift: 0.001 })

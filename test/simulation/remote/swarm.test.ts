@@ -2,6 +2,8 @@
  * Runs the recipes over remote clients under random faults. `SEEDS=1000 START=1` runs more seeds, and
  * `WORKLOADS=queue,workers` selects workloads.
  */
+
+import { firstSeed } from '../../support/seeds.ts'
 import { remoteSwarm } from '../../unit/remote/swarm.ts'
 
-remoteSwarm(Number(process.env['START'] ?? 8), Number(process.env['SEEDS'] ?? 1))
+remoteSwarm(firstSeed(8), Number(process.env['SEEDS'] ?? 1))

@@ -9,15 +9,16 @@ import type { Held, Lock } from '../../../lib/recipes/index.ts'
 import type { SubmittedTask } from '../../../lib/recipes/workers/workers.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { aborted, pathsBelow } from '../../unit/recipes/fixture.ts'
 import { isExpected } from './workload.ts'
 
-const seeds = Number(process.env['SEEDS'] ?? 2)
+const seeds = seedsToRun(2)
 const steps = 40
 const permits = { '/lock': 1, '/seats': 2, '/boss': 1 } as const
 
 describe('locks, semaphores and leader elections under random node deletions', () => {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (const seed of seeds) {
     it(`never exceed their holder limit and can still be acquired (seed ${seed})`, async () => {
       const random = new Random(seed, 'deletions')
       await using ensemble = await createTestEnsemble({ size: 3, seed, networkDelayMs: { min: 0, max: 20 } })
@@ -97,7 +98,7 @@ async function deletionsOf(client: Client<string>, random: Random): Promise<read
 
 describe('queues and task workers under random node deletions', () => {
   // Only about one seed in three lets a consumer finish an item that another one has already finished.
-  for (let seed = 1; seed <= seeds * 5; seed += 1) {
+  for (const seed of seedsToRun(10)) {
     it(`complete all work, and never complete a queue item twice (seed ${seed})`, async () => {
       const random = new Random(seed, 'deletions')
       await using ensemble = await createTestEnsemble({ size: 3, seed, valueEncoding: 'utf8' })

@@ -3,16 +3,15 @@
  * more seeds, and MEMBER=remote runs them over connections.
  */
 import assert from 'node:assert/strict'
+import { seedsToRun } from '../../support/seeds.ts'
 import { isLinearizable, type KeyCall, type RecordedCall } from './key-history.ts'
 import { keyValue } from './key-value.ts'
 import { runSeed } from './world.ts'
 
-const seeds = Number(process.env['SEEDS'] ?? 2)
-const start = Number(process.env['START'] ?? 1)
+const seeds = seedsToRun(2)
 
 describe('a key-value store under random faults', () => {
-  for (let seed = start; seed < start + seeds; seed += 1)
-    it(`has a linearizable history (seed ${seed})`, () => runSeed(seed, [keyValue]))
+  for (const seed of seeds) it(`has a linearizable history (seed ${seed})`, () => runSeed(seed, [keyValue]))
 })
 
 describe('the linearizability checker for keys', () => {

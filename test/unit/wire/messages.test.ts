@@ -14,6 +14,7 @@ import { decodeBatch, encodeBatch } from '../../../lib/wire/log.ts'
 import { decodeMessages, encodeMessage } from '../../../lib/wire/messages.ts'
 import { natural, optional, struct } from '../../../lib/wire/schema.ts'
 import { bare } from '../../support/bare.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import { batches, messages as samples } from './samples.ts'
 
 /** Returns the payload of a frame that contains the messages. */
@@ -162,7 +163,7 @@ function fuzz(
 ): void {
   // For a long run: FUZZ=10000000 npx mocha test/unit/wire/messages.test.ts --timeout 0
   const inputs = Number(process.env['FUZZ'] ?? 20_000)
-  const random = new Random(Number(process.env['SEED'] ?? 1), name)
+  const random = new Random(firstSeed(), name)
   const memory = new MemoryWatch()
   for (let round = 0; round < inputs; round++) {
     memory.look(round, inputs)

@@ -123,16 +123,6 @@ export class Shell {
   }
 }
 
-/** Whether a command is installed. */
-export function has(command: string): boolean {
-  try {
-    execFileSync('sh', ['-c', `command -v ${command}`], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
-
 /** Returns a one-minute `sleep` command with a unique argument, so that its process can be identified. */
 export const ownSleep = (): string => `sleep 60.${randomInt(1e11, 1e12)}`
 

@@ -3,10 +3,11 @@
  * test/simulation/core/lifetimes/lifetimes.test.ts`.
  */
 import assert from 'node:assert/strict'
+import { firstSeed } from '../../../support/seeds.ts'
 import { runChurn } from './run-churn.ts'
 import { type LifetimesResult, runFounding } from './run-lifetimes.ts'
 
-const first = Number(process.env['START'] ?? 1)
+const first = firstSeed()
 
 function runAll(run: (seed: number) => LifetimesResult, count: number): LifetimesResult[] {
   const results: LifetimesResult[] = []

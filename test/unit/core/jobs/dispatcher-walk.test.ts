@@ -13,6 +13,7 @@ import type { Operation, TreeRequest } from '../../../../lib/core/tree/operation
 import { type SessionId, sessionIdFrom } from '../../../../lib/core/tree/session-id.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 import { encodeRecords, readRecords } from '../../../../lib/wire/stored.ts'
+import { firstSeed } from '../../../support/seeds.ts'
 import { bytes, passwordHash } from '../tree/fixture.ts'
 
 const root = '/jobs/mails'
@@ -515,7 +516,7 @@ describe('the job dispatcher', () => {
 
   it('keeps replicas identical and never duplicates or loses a job, even across the upgrade to feature level 5', () => {
     const walks = Number(process.env['WALKS'] ?? 5)
-    const first = Number(process.env['WALK'] ?? 1)
+    const first = firstSeed()
     let done = 0
     let given = 0
     for (let seed = first; seed < first + walks; seed += 1) {

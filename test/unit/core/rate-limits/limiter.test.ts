@@ -6,11 +6,12 @@ import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { decodeRecords, encodeRecords } from '../../../../lib/wire/stored.ts'
+import { seedsToRun } from '../../../support/seeds.ts'
 import { bytes, create, Fixture } from '../tree/fixture.ts'
 import { replayAtLevel } from './level-4-log.ts'
 import { walkLimits } from './limiter-walk.ts'
 
-const seeds = Number(process.env['SEEDS'] ?? 60)
+const seeds = seedsToRun(60)
 
 const request: DecisionRequest<'limit'> = {
   ...{ of: 'limit', limit: 1, perMs: 1000, lateMs: 0, uses: 1, isFixed: false, back: [] },
@@ -26,7 +27,7 @@ function grantedBy(fixture: Fixture, change: Partial<DecisionRequest<'limit'>>):
 describe('the rate limiter in the replicated state machine', () => {
   it('never exceeds a limit or denies an available permit, even on replicas restored from snapshots', () => {
     const totals: Record<string, number> = {}
-    for (let seed = 1; seed <= seeds; seed += 1)
+    for (const seed of seeds)
       for (const [kind, count] of Object.entries(walkLimits(seed, 200))) totals[kind] = (totals[kind] ?? 0) + count
     for (const [kind, count] of Object.entries(totals)) assert.ok(count > 30, `${kind}: ${count}`)
   })

@@ -1,0 +1,54 @@
+# Runs every group of the full run in its own job. The nightly and release workflows call this workflow.
+name: Full run
+on:
+  workflow_call:
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  groups:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: list
+        run: source .ci/steps.sh && echo "names=$(jq -cR 'split(" ")' <<<"$full_groups")" >>"$GITHUB_OUTPUT"
+  run:
+    name: ${{ matrix.group }}
+    needs: groups
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ${{ fromJSON(needs.groups.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      # .ci/run installs Debian packages. Some tests create namespaces, and some need an init process to reap orphans.
+      image: node:20-bookworm
+      options: --privileged --init --shm-size 1g
+    env:
+      CI_GROUP: ${{ matrix.group }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The Git install test needs the history.
+          fetch-depth: 0
+          persist-credentials: false
+      # The checkout belongs to the runner's user, but the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      # Some steps install programs from conda-forge, such as actionlint and kube-apiserver.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: bash .ci/run "$CI_GROUP"
+      - name: Keep the plans of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: plans-${{ strategy.job-index }}
+          path: world-*.json
+          if-no-files-found: ignore
