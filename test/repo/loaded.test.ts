@@ -7,7 +7,7 @@ import { build } from 'esbuild'
 
 const entry = 'lib/index.ts'
 
-describe('the main entry point', () => {
+describe('the main entry point @slow', () => {
   it('does not eagerly load the modules of optional features', async () => {
     const { metafile } = await build({
       entryPoints: [entry],

@@ -12,7 +12,7 @@ describe('a clean stop with an archive', () => {
     assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
   }
 
-  it('does not wait for the deletion of earlier ensembles', async () => {
+  it('does not wait for the deletion of earlier ensembles @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const first = await replicas.join()
     for (let count = 0; count < 20; count += 1) await confirm(replicas, first, `/${count}`)
@@ -152,7 +152,7 @@ describe('a clean stop with an archive', () => {
       assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
     })
 
-  it('holds off a successor until a long upload has ended', async () => {
+  it('holds off a successor until a long upload has ended @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const old = await replicas.join()
     await confirm(replicas, old, '/first')

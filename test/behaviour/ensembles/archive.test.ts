@@ -47,7 +47,7 @@ describe('the archive', () => {
     assert.match(next.warnings.join(), /from the archive.*Later writes are lost/)
   })
 
-  it('deletes earlier ensembles and old snapshots', async () => {
+  it('deletes earlier ensembles and old snapshots @slow', async () => {
     await using replicas = new ArchivedReplicas()
     await writeAndClose(replicas, '/a')
     const next = await replicas.join()
@@ -58,7 +58,7 @@ describe('the archive', () => {
     assert.equal(replicas.names.filter((name) => name.includes('.head.')).length, 2)
   })
 
-  it('writes a snapshot only after 1,024 small uploads', async () => {
+  it('writes a snapshot only after 1,024 small uploads @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const { coord } = await replicas.join()
     const heads = new Set<string>()
@@ -110,7 +110,7 @@ describe('the archive', () => {
   })
 
   describe('durably', () => {
-    it('waits through an outage without delaying other calls, and rejects later calls before they write', async () => {
+    it('waits through an outage without delaying other calls, and rejects later calls before they write @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const [, follower] = await replicas.three()
       const { coord } = follower
@@ -250,7 +250,7 @@ describe('the archive', () => {
       await assert.rejects(replicas.until(jobs.job('a').result()), { code: 'COORD_JOB_FAILED' })
     })
 
-    it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots', async () => {
+    it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const first = await replicas.join()
       const submit = (value: number): Promise<unknown> => first.coord.jobs('orders').submit(value)

@@ -116,7 +116,7 @@ describe('lost-write detection', () => {
     assert.equal(alone.failure?.code, 'COORD_STORE_DAMAGED')
   })
 
-  it('reports no damage when a crash loses only unacknowledged entries', async () => {
+  it('reports no damage when a crash loses only unacknowledged entries @slow', async () => {
     await using ensemble = await createTestEnsemble({
       size: 3,
       seed: 33,

@@ -103,7 +103,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.ok(await gone.exists('/a'))
   })
 
-  it('keeps two voters with conflicting state out of service after a restart, even if one of them stalls while an observer is connected', async () => {
+  it('keeps two voters with conflicting state out of service after a restart, even if one of them stalls while an observer is connected @slow', async () => {
     for (let pausedAtMs = 0; pausedAtMs <= 2000; pausedAtMs += 400) {
       await using ensemble = await createWith(75, oftenCheckpoints, 3)
       await ensemble.join({ role: 'observer' })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { leaderFirst } from '../../support/coords.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
-describe('automatic leadership transfer to a better-connected voter', () => {
+describe('automatic leadership transfer to a better-connected voter @slow', () => {
   it('backs off after a failed attempt, so the ensemble keeps serving writes', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, durable: true, voters: 5 })
     await ensemble.advance(3000)

@@ -111,7 +111,7 @@ describe('an ensemble under injected faults', () => {
     assert.ok(await follower.exists('/kept'))
   })
 
-  it('backs off when a store fails repeatedly', async () => {
+  it('backs off when a store fails repeatedly @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 8, durable: true, valueEncoding: 'utf8' })
     const [leader, follower] = leaderFirst(ensemble.coords)
     let returns = 0

@@ -19,7 +19,7 @@ const isLoggedIn = (store: SessionStore): Promise<boolean> =>
     store.get('id', (_, session) => resolve(session !== undefined))
   })
 
-describe('the replicated log clock', () => {
+describe('the replicated log clock @slow', () => {
   it('keeps advancing during downtime, so a key expires on time despite repeated restarts', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, durable: true })
     let [coord] = ensemble.coords

@@ -118,7 +118,7 @@ describe('bootstrapping from a backup with restoreFrom', () => {
     return world
   }
 
-  it('reports a gap to a watch stream that resumes from a zxid newer than the backup', async () => {
+  it('reports a gap to a watch stream that resumes from a zxid newer than the backup @slow', async () => {
     const { zxid } = await readBootstrapSnapshot(file)
     const world = worldOf(['a'], new Set())
     const [a] = world.machines as [Machine]
@@ -162,7 +162,7 @@ describe('bootstrapping from a backup with restoreFrom', () => {
     assert.equal(begun?.isGone, false)
   })
 
-  it('still restores the complete tree after a store failure at any step of the bootstrap', async () => {
+  it('still restores the complete tree after a store failure at any step of the bootstrap @slow', async () => {
     for (let failing = 1; ; failing += 1) {
       const marks = new Set<string>()
       const world = worldOf(['a'], marks)

@@ -34,7 +34,7 @@ describe('observers (non-voting members)', () => {
     })
   })
 
-  it('warn that client mode is preferable once their number exceeds the documented limit', async () => {
+  it('warn that client mode is preferable once their number exceeds the documented limit @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 3 })
     const warned = async (): Promise<boolean> => {
       const [observer] = await observe(ensemble, 1)

@@ -86,7 +86,7 @@ describe('a session takeover', () => {
     await passOn(ensemble, moved, first, leader)
   })
 
-  it("keeps the session's lock until the previous owner times out, even if a new owner with a shorter timeout crashes", async () => {
+  it("keeps the session's lock until the previous owner times out, even if a new owner with a shorter timeout crashes @slow", async () => {
     for (const diesAtOnce of [false, true]) {
       const { ensemble, leader, a, b, others, first, attach } = await holding(5, { timeoutMs: 30_000 })
       ensemble.partition([a], [leader, b, ...others])

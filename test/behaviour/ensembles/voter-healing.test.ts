@@ -55,7 +55,7 @@ describe('the voters of an ensemble with a bootstrap lease', () => {
     assert.equal(oldest.coord.member.role, 'observer')
   })
 
-  it('all close together without a warning that they could not be removed', async () => {
+  it('all close together without a warning that they could not be removed @slow', async () => {
     for (const gapMs of [0, 1, 2, 3, 5, 8]) {
       await using replicas = new Replicas()
       const all = await five(replicas)

@@ -54,7 +54,7 @@ function check(place: string, seconds: number): void {
   assert.ok(seconds < least + 0.5, `${place}: ${seconds} s, so the table may say more than ${least} s`)
 }
 
-describe('a disconnected lock holder', () => {
+describe('a disconnected lock holder @slow', () => {
   it("keeps its lock for the documented time when the ensemble member runs on the application's event loop", async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 1, networkDelayMs: delayMs, sessionTimeoutMs })
     const holder = ensemble.coords.find(({ member }) => member.role !== 'leader') ?? ensemble.coords[0]

@@ -58,7 +58,7 @@ describe('a log entry with many changes', () => {
     assert.deepEqual(heard.take(), [...inOrderOfDeletion.map((path) => `watch deleted ${path}`), 'exists: false'])
   })
 
-  it('delivers each watch event once, even if the store fails during delivery', async () => {
+  it('delivers each watch event once, even if the store fails during delivery @slow', async () => {
     await using ensemble = await start(3, true)
     const { follower, leader } = ensemble
     const heard = new Heard()

@@ -83,7 +83,7 @@ async function begin(coord: Coord<unknown>): Promise<readonly string[]> {
   return [failed.id, running.id, waiting.id]
 }
 
-describe('CLI and dashboard JSON output', () => {
+describe('CLI and dashboard JSON output @slow', () => {
   let coord: Coord<unknown>
   const seen: (readonly [name: string, object: object])[] = []
 

@@ -9,7 +9,7 @@ import { root } from './pages.ts'
 import { readmePrograms } from './together.ts'
 
 describe('the npm start demo', () => {
-  it("runs the same code as the README's first program", () => {
+  it("runs the same code as the README's first program @slow", () => {
     const program = readFileSync(join(root, 'examples/take-over/mailer.mjs'), 'utf8')
     assert.equal(program, readmePrograms[0]?.code)
   })

@@ -32,7 +32,7 @@ const { value: anyValue } = fc.letrec((tie) => ({
 }))
 
 describe('CBOR encoding', () => {
-  it('round-trips arbitrary values', () => {
+  it('round-trips arbitrary values @slow', () => {
     fc.assert(fc.property(anyValue, (value) => assert.deepStrictEqual(fromCbor(toCbor(value)), value)))
   })
 
@@ -125,7 +125,7 @@ describe('CBOR decoding of untrusted input', () => {
     it(`rejects input that ${what}`, () => assert.throws(() => fromCbor(data), { code: 'COORD_BAD_DATA', message }))
   }
 
-  it('either decodes corrupted input or throws an Error, and still decodes valid input afterwards', () => {
+  it('either decodes corrupted input or throws an Error, and still decodes valid input afterwards @slow', () => {
     const mutated = fc.tuple(anyValue, fc.nat(), fc.integer({ min: 0, max: 255 })).map(([value, at, byte]) => {
       const data = toCbor([value])
       data[at % data.length] = byte
@@ -144,7 +144,7 @@ describe('CBOR decoding of untrusted input', () => {
   })
 })
 
-describe("valueEncoding: 'cbor'", () => {
+describe("valueEncoding: 'cbor' @slow", () => {
   it('applies to calls, watch streams, recipes and namespaces', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'cbor' })
     const value = { at: new Date(5), limits: new Map([['a', 5n]]), tags: new Set(['x']), key: Uint8Array.of(1, 2) }

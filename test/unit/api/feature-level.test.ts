@@ -64,7 +64,7 @@ describe("a session's negotiated feature level", () => {
       deliver(stateItem('closed'))
     })
 
-  it('is kept when an expired session is replaced during an outage, so rate limits are still enforced', async () => {
+  it('is kept when an expired session is replaced during an outage, so rate limits are still enforced @slow', async () => {
     const options = { size: 3, sessionTimeoutMs: 3000 } as const
     await using ensemble = await TestEnsemble.create<3, Uint8Array>(options, { sessionFactoryFor: overFrames })
     const [cutOff, ...others] = ensemble.coords

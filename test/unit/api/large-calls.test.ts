@@ -11,7 +11,7 @@ const patient = { requestTimeoutMs: 100_000, sessionTimeoutMs: 100_000 }
 const creations = (parent: string): MultiOperation<string>[] =>
   Array.from({ length: count }, (_, index) => ({ type: 'create', path: `${parent}/${index}`, data: `${index}` }))
 
-describe('a call with very large arguments', () => {
+describe('a call with very large arguments @slow', () => {
   it('is unaffected by later mutation of its arguments, and is not overtaken by later calls', async () => {
     await using coord = await joinEnsemble({ ...patient, valueEncoding: 'utf8' })
     await coord.create('/all')

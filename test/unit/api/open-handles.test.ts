@@ -13,7 +13,7 @@ setFlagsFromString('--expose_gc')
 const collect = runInNewContext('gc') as () => void
 
 describe('a short-lived namespace client, such as one per HTTP request', () => {
-  it('is garbage collected if it has no open handles', async () => {
+  it('is garbage collected if it has no open handles @slow', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'json' })
     const handle = async (): Promise<WeakRef<Client>> => {
       const client = coord.namespace('/')
@@ -48,7 +48,7 @@ describe('a short-lived namespace client, such as one per HTTP request', () => {
   })
 })
 
-describe('a crashed member of a test ensemble', () => {
+describe('a crashed member of a test ensemble @slow', () => {
   it('is garbage collected although its worker never closes', async () => {
     const crash = async (): Promise<WeakRef<object>> => {
       await using ensemble = await createVirtualEnsemble({ size: 1 })
@@ -66,7 +66,7 @@ describe('a crashed member of a test ensemble', () => {
 })
 
 describe('handle leak detection', () => {
-  it('warns when 1,000 handles of the same class are open', async () => {
+  it('warns when 1,000 handles of the same class are open @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [a] = ensemble.coords
     const warnings = await warningsDuring(async () => {

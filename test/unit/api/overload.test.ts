@@ -4,7 +4,7 @@ import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 const outstandingCallsMax = 65_536
 
-describe("calls beyond a session's limit of outstanding calls", () => {
+describe("calls beyond a session's limit of outstanding calls @slow", () => {
   it('are rejected with COORD_THROTTLED, and only the accepted calls are applied', async () => {
     await using coord = await joinEnsemble({ requestTimeoutMs: 600_000, sessionTimeoutMs: 600_000 })
     await coord.create('/counted')

@@ -46,7 +46,7 @@ describe('progress reporting during a long wait', () => {
   })
 })
 
-describe('outage reporting', () => {
+describe('outage reporting @slow', () => {
   const service = { by: 'quorum', whom: 'process' } as const
 
   /** Partitions a process away for each of the given durations in turn. */

@@ -19,7 +19,7 @@ describe('an output file', () => {
     assert.equal(readFileSync(folder.at('backup'), 'utf8'), 'second')
   })
 
-  it('leaves no temporary files if the process exits while writing', () => {
+  it('leaves no temporary files if the process exits while writing @slow', () => {
     using folder = new TempFolder()
     const program = `
       import { withTemporaryFile, writeOutputFile } from './lib/base/output-file.ts'

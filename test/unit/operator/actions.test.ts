@@ -56,7 +56,7 @@ describe('the audit log of operator actions', () => {
     assert.ok(list.every(({ at }, index) => index === 0 || at < (list[index - 1]?.at ?? 0)))
   })
 
-  it('retains only the last 100 actions', async () => {
+  it('retains only the last 100 actions @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const operator = new Operator(ensemble.coords[0])
     for (let count = 0; count < 103; count += 1) {
@@ -131,7 +131,7 @@ describe('a client on the same machine as its member', () => {
   })
 })
 
-describe('a member shared by several processes', () => {
+describe('a member shared by several processes @slow', () => {
   it('is reported as unsafe to stop if there is no standby process to fail over to', async () => {
     using folder = new TempFolder()
     await using coord = await joinEnsemble({ share: folder.at('coord'), valueEncoding: 'json' })

@@ -68,7 +68,7 @@ describe('audited operator changes', () => {
     assert.deepEqual((await ensemble.until(a.getChildren('/'))).children, ['limit', 'zookeeper'])
   })
 
-  it('support the largest allowed value and the longest allowed path', async () => {
+  it('support the largest allowed value and the longest allowed path @slow', async () => {
     const path = `/${'x'.repeat(16_383)}`
     const largest = new Uint8Array(1_048_575).fill(120)
     await ensemble.until(operator.create(path, largest))
@@ -88,7 +88,7 @@ describe('audited operator changes', () => {
     await ensemble.until(operator.delete(path))
   })
 
-  it("are listed by recentChanges() for all paths, together with the application's configuration updates", async () => {
+  it("are listed by recentChanges() for all paths, together with the application's configuration updates @slow", async () => {
     await ensemble.until(operator.create('/limit', utf8.encode('5'), 'a new shop'))
     const prices = await ensemble.until(b.treeCache('/prices'))
     await ensemble.advance(1000)
@@ -147,7 +147,7 @@ describe('audited operator changes', () => {
     assert.equal(await valueAt('/flag'), 'off')
   })
 
-  it('never overwrite an application write that races with a revert', async () => {
+  it('never overwrite an application write that races with a revert @slow', async () => {
     const far = await createTestEnsemble({ size: 3, valueEncoding: 'utf8', networkDelayMs: 20 })
     await using _ = far
     const [leader] = far.coords.filter(({ member }) => member.role === 'leader')
@@ -219,7 +219,7 @@ describe('audited operator changes', () => {
     assert.equal(limits.get('mails'), '100')
   })
 
-  it("are stored in a size-limited history that is protected by the node's ACL", async () => {
+  it("are stored in a size-limited history that is protected by the node's ACL @slow", async () => {
     const acl = [{ scheme: 'digest', id: 'ann:x', permissions: 'cdrwa' }]
     await ensemble.until(a.create('/secret', 'x'.repeat(20_000), { acl }))
     await ensemble.until(operator.setData('/secret', utf8.encode('short')))

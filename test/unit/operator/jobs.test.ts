@@ -169,7 +169,7 @@ describe('the operator API for jobs', () => {
     assert.match((await whyOf('last')) ?? '', /runningMax \(2\)/)
   })
 
-  it('retries the failed jobs that match a filter in batches, with few writes', async () => {
+  it('retries the failed jobs that match a filter in batches, with few writes @slow', async () => {
     const mails = b.jobs<Mail>('mails')
     const worker = await wait(
       mails.work(

@@ -24,7 +24,7 @@ describe('an operator response', () => {
     }
   })
 
-  it('is encoded over several turns of the event loop if it is long', async () => {
+  it('is encoded over several turns of the event loop if it is long @slow', async () => {
     const clock = new SteppingClock()
     const locks = Array.from({ length: 10_000 }, (_, index) => ({ path: `/locks/${index}` }))
     const text = Buffer.from(await jsonOf(clock, { total: locks.length, locks })).toString()

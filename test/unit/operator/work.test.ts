@@ -67,7 +67,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     await ensemble.until(item.done())
   })
 
-  it('reports the age of the oldest waiting job even if the queue holds many delayed jobs', async () => {
+  it('reports the age of the oldest waiting job even if the queue holds many delayed jobs @slow', async () => {
     const mails = b.jobs<object>('mails')
     await ensemble.until(mails.pause())
     const delayed = { delayMs: 86_400_000 }
@@ -168,7 +168,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     assert.deepEqual([stale, queues[0]?.waiting, jobs[0]?.waiting], [true, 1, 1])
   })
 
-  it('pauses a schedule and runs it on demand', async () => {
+  it('pauses a schedule and runs it on demand @slow', async () => {
     const fired: string[] = []
     b.schedule('report', { everyMs: 60_000 }, ({ scheduledAt }) => fired.push(scheduledAt.toISOString()))
     await ensemble.advance(61_000)

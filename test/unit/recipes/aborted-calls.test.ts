@@ -156,7 +156,7 @@ describe('a recipe call with an abort signal or timeout', () => {
   })
 })
 
-describe('recipe cleanup', () => {
+describe('recipe cleanup @slow', () => {
   it('leaves no watches registered after calls have finished', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [a] = ensemble.coords

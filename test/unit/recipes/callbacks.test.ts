@@ -158,7 +158,7 @@ describe('a failing task', () => {
   })
 })
 
-describe('a recipe that is denied access to its nodes', () => {
+describe('a recipe that is denied access to its nodes @slow', () => {
   it('warns once, and recovers when access is restored', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const [a] = ensemble.coords

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 
-describe('hundreds of concurrently started recipes', () => {
+describe('hundreds of concurrently started recipes @slow', () => {
   it('acquire locks in call order', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [a] = ensemble.coords

@@ -113,7 +113,7 @@ async function causeAll(coord: Coord<unknown>): Promise<void> {
 }
 
 describe('an application callback', () => {
-  it('runs in the async context in which it was registered, for every client API', async () => {
+  it('runs in the async context in which it was registered, for every client API @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
     const [coord] = ensemble.coords
     const calls = new Calls()

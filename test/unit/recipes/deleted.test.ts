@@ -7,7 +7,7 @@ import { openVirtualStage } from './virtual-stage.ts'
 describe('a lock or other recipe that holds an ephemeral node', () => {
   deletedCases(openVirtualStage)
 
-  it('is invalidated if its node is deleted and recreated during a partition, even if the member catches up from a snapshot', async () => {
+  it('is invalidated if its node is deleted and recreated during a partition, even if the member catches up from a snapshot @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, sessionTimeoutMs: 600_000 })
     const [a, b, c] = ensemble.coords
     const held = await ensemble.until(c.lock('/locks/ledger'))

@@ -54,7 +54,7 @@ async function useAll(coord: Texts, options: Options | undefined): Promise<Lock>
   return held
 }
 
-describe('recipe access control', () => {
+describe('recipe access control @slow', () => {
   for (const where of ['of each recipe', 'of a namespace', 'passed to joinEnsemble()']) {
     it(`enforces the ACL ${where}, rejecting unauthenticated sessions and admitting authenticated sessions`, async () => {
       const recipeAcl = where === 'passed to joinEnsemble()' ? acl : undefined

@@ -25,7 +25,7 @@ describe('a lock on a member with high network latency', () => {
       assert.ok(second.value?.held)
     })
 
-  it('is acquired by a waiter that learns of the release only from a snapshot', async () => {
+  it('is acquired by a waiter that learns of the release only from a snapshot @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 5, sessionTimeoutMs: 60_000 })
     const [leader, far, near] = leaderFirst(ensemble.coords)
     await ensemble.until(leader.create('/w', new Uint8Array(1)))

@@ -215,7 +215,7 @@ describe('the public API without a quorum', () => {
   it('marks caches and watchers as stale', async () =>
     assert.deepEqual(await answersTo(stale, 30_000), allOf(stale, true)))
 
-  it('rejects every short call within one request timeout, regardless of queueing and of when the outage began', async () => {
+  it('rejects every short call within one request timeout, regardless of queueing and of when the outage began @slow', async () => {
     const calls: Readonly<Record<string, (a: Coord<unknown>) => Promise<unknown>>> = {
       'Client.lockStatus': (a) => a.lockStatus('/held'),
       'Counter.add': (a) => a.counter('/count').add(1),

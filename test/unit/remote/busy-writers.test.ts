@@ -12,7 +12,7 @@ import { HandClient } from './hand-client.ts'
 /** A slow disk keeps all of the writes in flight at the same time. */
 const syncMs = 1_000
 
-describe('write scheduling between local and remote clients', () => {
+describe('write scheduling between local and remote clients @slow', () => {
   it('lets a local write overtake most of the backlog from remote clients that flood the member', async () => {
     const world = new World({ seed: 1, network: { delayMs: { min: 0, max: 0 } }, syncMs, clockDrift: 0, join: {} })
     const machine = world.addMachine('a', true)

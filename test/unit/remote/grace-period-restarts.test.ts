@@ -144,7 +144,7 @@ describe('an in-memory member that records its lock holders for the next restart
     assert.equal(warnings.filter((warning) => warning.includes('ESTALE /mnt/tmp')).length, 1)
   })
 
-  test('does not grant a held lock again after the restart, even if there were too many holders to list individually', async (fleet) => {
+  test('does not grant a held lock again after the restart, even if there were too many holders to list individually @slow', async (fleet) => {
     const { client } = fleet.connect(options)
     const hold = async (index: number): Promise<void> => {
       const session = await client.openSession({ timeoutMs: 500 })

@@ -69,7 +69,7 @@ describe('a remote session whose replies are lost', () => {
     network.heal()
   })
 
-  it('applies a write exactly once if it was issued before the session opened, even if read-only connections are allowed', async () => {
+  it('applies a write exactly once if it was issued before the session opened, even if read-only connections are allowed @slow', async () => {
     for (let cutAtMs = 14; cutAtMs <= 26; cutAtMs += 2) {
       await using fleet = await Fleet.start({ members: 3, delayMs })
       const { world, machines } = fleet
@@ -122,7 +122,7 @@ describe('a remote session whose replies are lost', () => {
     assert.ok(fleet.world.now - since < 3100, `${fleet.world.now - since} ms`)
   })
 
-  it('measures each write’s timeout from when it is sent, however long the queue is', async () => {
+  it('measures each write’s timeout from when it is sent, however long the queue is @slow', async () => {
     await using fleet = await Fleet.start({ delayMs: { min: 200, max: 200 } })
     const { client } = fleet.connect({ requestTimeoutMs: 3000 })
     await fleet.until(client.sync())
@@ -132,7 +132,7 @@ describe('a remote session whose replies are lost', () => {
     assert.ok(fleet.world.now - since > 3000)
   })
 
-  it('acquires a lock quickly after many waiters ahead of it give up at once', async () => {
+  it('acquires a lock quickly after many waiters ahead of it give up at once @slow', async () => {
     await using fleet = await Fleet.start({ members: 3, delayMs })
     const [busy, last] = [fleet.connect({}), fleet.connect({})]
     await fleet.until(busy.client.lock('/l'))

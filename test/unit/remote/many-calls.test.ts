@@ -33,7 +33,7 @@ class PerTurn {
   }
 }
 
-describe('a burst of thousands of calls to a remote member', () => {
+describe('a burst of thousands of calls to a remote member @slow', () => {
   it('is sent and answered in order, in bounded batches per event-loop turn', async () => {
     await using coord = await joinEnsemble({ requestTimeoutMs: 100_000 })
     const { hosting } = coord

@@ -41,7 +41,7 @@ async function idling(size: number, observers = 0): Promise<{ wakeUps: number[];
 }
 
 describe('an idle ensemble', () => {
-  it('wakes its members only a few times per second, even with observers', async () => {
+  it('wakes its members only a few times per second, even with observers @slow', async () => {
     const alone = await idling(1)
     assert.ok(
       alone.wakeUps.every((count) => count > 0 && count <= 1),

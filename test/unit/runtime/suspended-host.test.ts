@@ -25,7 +25,7 @@ const program = `
   }
   run()`
 
-describe('resuming from system sleep', () => {
+describe('resuming from system sleep @slow', () => {
   it('immediately reports locks as not held, for both members and ZooKeeper clients', async () => {
     assert.deepEqual(JSON.parse(await printedBy(program)), { before: [true, true], after: [false, false] })
   })

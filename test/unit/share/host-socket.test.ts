@@ -15,7 +15,7 @@ describe('the socket of the process that runs a shared member', () => {
     if (process.platform !== 'linux') this.skip()
   })
 
-  it('limits idle new connections to 1,000 without closing active connections', async () => {
+  it('limits idle new connections to 1,000 without closing active connections @slow', async () => {
     using folder = new TempFolder()
     await using directory = await SharedDirectory.open(folder.at('coord'))
     const socket = new HostSocket(directory)

@@ -125,7 +125,7 @@ describe('the bootstrap suite, with a correct in-memory adapter', () => {
   bootstrapSuite({ test: it, factory: () => fixtureWith(() => ({})) })
 })
 
-describe('the bootstrap suite detects', () => {
+describe('the bootstrap suite detects @slow', () => {
   testTogether(
     faults.map(([what, killer, fault]) => [
       what,

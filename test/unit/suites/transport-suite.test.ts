@@ -153,7 +153,7 @@ const transportMutants: [what: string, killer: string, mutate: (sound: Transport
   ],
 ]
 
-describe('the conformance suite for transport adapters detects', () => {
+describe('the conformance suite for transport adapters detects @slow', () => {
   const mutants: [what: string, killer: string, mutate: MutateTransport][] = [
     ...connectionMutants.map(([what, killer, mutate]): (typeof mutants)[number] => [
       what,

@@ -29,7 +29,7 @@ describe('preloaded modules', () => {
     assert.deepEqual(withoutPreloads({ PATH: '/bin' }), { PATH: '/bin' })
   })
 
-  it('do not run again in the member’s thread, even if its options come from a module', async () => {
+  it('do not run again in the member’s thread, even if its options come from a module @slow', async () => {
     using folder = new TempFolder()
     const [port] = await freePorts(1)
     const agent = folder.at('agent.cjs')

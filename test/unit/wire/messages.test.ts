@@ -122,7 +122,7 @@ describe('the message codec', () => {
     })
   }
 
-  it('throws only CoordError on fuzzed input', () => {
+  it('throws only CoordError on fuzzed input @slow', () => {
     const frame = new Uint8Array(frameOf(...messages))
     fuzz('fuzz', decodeMessages, (random) => frame.slice(random.between(0, 40), random.between(41, frame.length)))
   })

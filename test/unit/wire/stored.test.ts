@@ -78,7 +78,7 @@ describe('checkpoint decoding', () => {
   const name = fc.constantFrom('a', 'child-1', '.hidden', '...', 'größe', '名前', 'a b', '~', 'x'.repeat(80), 'tree')
   const names = fc.uniqueArray(name, { minLength: 2, maxLength: 10 }).map((all) => all.filter((one) => one !== 'a'))
 
-  it('gives the same result on the fast path as record by record, for intact and corrupted input', () => {
+  it('gives the same result on the fast path as record by record, for intact and corrupted input @slow', () => {
     const seen = new Set<string>()
     fc.assert(
       fc.property(

@@ -73,7 +73,7 @@ describe('the CBOR writer', () => {
     )
   })
 
-  it('has a matching reader that decodes cbor-x output to the original value', () => {
+  it('has a matching reader that decodes cbor-x output to the original value @slow', () => {
     fc.assert(
       fc.property(plain, (value) => {
         const reader = new Reader(cbor.encode(value))

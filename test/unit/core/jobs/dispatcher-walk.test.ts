@@ -501,7 +501,7 @@ class Walk {
 
 const textOf = (data: Uint8Array | undefined): string => new TextDecoder().decode(data)
 
-describe('the job dispatcher', () => {
+describe('the job dispatcher @slow', () => {
   it('produces the same results as release 0.2.0 at feature level 4', () => {
     const digests = [1, 2, 3, 4].map((seed) => {
       const walk = new Walk(seed, 4)

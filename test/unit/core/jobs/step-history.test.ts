@@ -135,7 +135,7 @@ describe('the step history of a multi-step job', () => {
     assert.deepEqual(queue.assigned(), [])
   })
 
-  it('is capped in size, and is deleted in batches when the job is cancelled', () => {
+  it('is capped in size, and is deleted in batches when the job is cancelled @slow', () => {
     const queue = new Queue().register()
     for (let count = 0; count < eventsMax; count += 1) queue.send(`e${count}`)
     assert.equal(queue.send('excess'), 'full')
@@ -187,7 +187,7 @@ describe('the step history of a multi-step job', () => {
   })
 })
 
-describe('a replica that is restored from snapshots', () => {
+describe('a replica that is restored from snapshots @slow', () => {
   /** Applies one random operation to a queue with step histories. */
   function operate(queue: Queue, random: Random): void {
     const { tree } = queue.state

@@ -25,7 +25,7 @@ function grantedBy(fixture: Fixture, change: Partial<DecisionRequest<'limit'>>):
 }
 
 describe('the rate limiter in the replicated state machine', () => {
-  it('never exceeds a limit or denies an available permit, even on replicas restored from snapshots', () => {
+  it('never exceeds a limit or denies an available permit, even on replicas restored from snapshots @slow', () => {
     const totals: Record<string, number> = {}
     for (const seed of seeds)
       for (const [kind, count] of Object.entries(walkLimits(seed, 200))) totals[kind] = (totals[kind] ?? 0) + count
@@ -91,7 +91,7 @@ describe('the rate limiter in the replicated state machine', () => {
     assert.deepEqual(fixture.state.tree.existing('/app').childNames(), ['kept'])
   })
 
-  it('produces a restorable snapshot, even with very long keys or extreme values in legacy rate limit znodes', () => {
+  it('produces a restorable snapshot, even with very long keys or extreme values in legacy rate limit znodes @slow', () => {
     const max = Number.MAX_SAFE_INTEGER
     for (const slices of [[], [max, max].map((uses) => [1100, 1100, uses]), [[max - 1e6, max - 1e6, 1]]]) {
       const fixture = new Fixture()
@@ -113,7 +113,7 @@ describe('the rate limiter in the replicated state machine', () => {
     }
   })
 
-  it('produces the same results as release 0.2.0 at feature level 4', () => {
+  it('produces the same results as release 0.2.0 at feature level 4 @slow', () => {
     assert.equal(replayAtLevel(4), '6f371a16a15d466c')
   })
 

@@ -43,7 +43,7 @@ describe('DataTree', () => {
     }
   })
 
-  it('traverses a very deep tree without overflowing the stack', () => {
+  it('traverses a very deep tree without overflowing the stack @slow', () => {
     const depth = 15_000
     const tree = new DataTree()
     let path = ''

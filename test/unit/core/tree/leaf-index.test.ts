@@ -58,7 +58,7 @@ describe('LeafIndex', () => {
     )
   })
 
-  it('finds leaves as it grows beyond 100,000 entries and shrinks again', () => {
+  it('finds leaves as it grows beyond 100,000 entries and shrinks again @slow', () => {
     const children = new Children()
     for (let number = 0; number < 110_000; number += 1) children.add(`child-${number}`)
     children.check()

@@ -78,7 +78,7 @@ describe('watch events after catching up from a snapshot', () => {
     assert.deepEqual(inOneGo, oneByOne)
   })
 
-  it('are complete and free of duplicates for random histories and watches', () => {
+  it('are complete and free of duplicates for random histories and watches @slow', () => {
     const path = fc.constantFrom('/a', '/b', '/a/a', '/a/b', '/b/a', '/a/a/a', '/a/a/b')
     const operation = fc.oneof(
       path.map((at) => create(at)),

@@ -108,7 +108,7 @@ describe('a leaf node', () => {
     assert.deepEqual(nodeOf('/n').data, bytes('other'))
   })
 
-  it('stays unpacked while it has a child', () => {
+  it('stays unpacked while it has a child @slow', () => {
     changeOthers('a')
     fixture.create('/n/child')
     changeOthers('b')

@@ -42,7 +42,7 @@ function assertCounted(tree: DataTree): void {
 const isQuotaNode = (path: string): boolean => path.startsWith('/zookeeper/quota/')
 
 describe('quota usage', () => {
-  it('matches a full recount of the nodes, even after a failed transaction or a snapshot restore', () => {
+  it('matches a full recount of the nodes, even after a failed transaction or a snapshot restore @slow', () => {
     const path = fc.constantFrom(...paths)
     const ofQuota = fc
       .tuple(path, fc.boolean())

@@ -4,7 +4,7 @@ import { settle } from '../../../simulation/core/run-seed.ts'
 import type { SimMember } from '../../../simulation/core/sim-member.ts'
 import { durable, serving, submitAt, writeAt } from '../../../simulation/core/stage.ts'
 
-describe('a leader whose state is in doubt', () => {
+describe('a leader whose state is in doubt @slow', () => {
   it('does not queue the replacement of a failed voter in every turn', () => {
     const [world, leader] = serving(durable(3, 1), { seed: 1, seats: 3 })
     world.runFor(3000)

@@ -155,7 +155,7 @@ describe('the in-memory replication log', () => {
     assert.ok(places.size < 12, `${places.size} blocks for a hundred batches, ten at a time`)
   })
 
-  it('behaves the same with encoded and unencoded batches', () => {
+  it('behaves the same with encoded and unencoded batches @slow', () => {
     const step = fc.record({
       what: fc.constantFrom('append', 'append', 'append', 'apply', 'cut', 'reset'),
       count: fc.integer({ min: 1, max: 5 }),

@@ -8,7 +8,7 @@ export function scheduleCases(open: OpenStage): void {
   const test = testWith(() => open({ size: 1 }), 'clients')
 
   describe('a distributed schedule', () => {
-    it('fires on time, in only one process', async () => {
+    it('fires on time, in only one process @slow', async () => {
       await using stage = await open({ size: 3 })
       const everyMs = stage.isVirtual ? 60_000 : 200
       const fired: Firing[] = []
@@ -96,7 +96,7 @@ export function scheduleCases(open: OpenStage): void {
       await stage.within(1000, () => assert.equal(begun[0]?.held, false))
     })
 
-    test('accepts cron expressions with a time zone', async (stage, [a]) => {
+    test('accepts cron expressions with a time zone @slow', async (stage, [a]) => {
       const fired: string[] = []
       // Only a virtual stage can wait for hours. India's offset from UTC includes a half hour.
       const timeZone = 'Asia/Kolkata'

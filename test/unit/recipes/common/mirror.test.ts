@@ -6,7 +6,7 @@ import { onCall } from '../fixture.ts'
 /** More than half of a session's limit on outstanding calls. */
 const keys = 33_000
 
-describe('a local mirror of a subtree', () => {
+describe('a local mirror of a subtree @slow', () => {
   it('rereads only the changed nodes of a large tree, and removes its watches with one call', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const [a] = ensemble.coords

@@ -39,7 +39,7 @@ const uses: Readonly<Record<string, Use>> = {
 }
 
 describe('container node cleanup', () => {
-  it("eventually deletes a recipe's empty parent nodes and their ancestors", async () => {
+  it("eventually deletes a recipe's empty parent nodes and their ancestors @slow", async () => {
     await using ensemble = await createTestEnsemble({ size: 3 })
     const [a, b, c] = ensemble.coords
     const before = (await c.getChildren('/')).children

@@ -89,7 +89,7 @@ describe('Operator.work()', () => {
   })
 })
 
-describe('Operator.work() with over 1,000 queues under one path', () => {
+describe('Operator.work() with over 1,000 queues under one path @slow', () => {
   it('still lists the queues under other paths', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'json' })
     const paths = Array.from({ length: 1010 }, (_, user) => `/a-shop/mails/${user}`)

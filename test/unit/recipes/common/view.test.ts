@@ -35,7 +35,7 @@ describe('a local cache that is kept up to date by watches', () => {
     'a few hot keys': (count) => `${(count * count) % 11}`,
   }
   for (const [title, keyOf] of Object.entries(keysOf)) {
-    it(`keeps up with sustained writes to ${title}`, async () => {
+    it(`keeps up with sustained writes to ${title} @slow`, async () => {
       await using ensemble = await open()
       const client = followerOf(ensemble.coords)
       const tree = await ensemble.until(client.treeCache<number>('/config'))

@@ -57,7 +57,7 @@ async function submitMany(
 }
 
 describe('job.result() under load', () => {
-  it('batches its requests instead of sending one per job, and allocates no Error objects while it waits', async () => {
+  it('batches its requests instead of sending one per job, and allocates no Error objects while it waits @slow', async () => {
     await using ensemble = await createTestEnsemble(threeMembers)
     const { coords } = ensemble
     for (const coord of coords) await ensemble.until(start(coord, echo, { capacity: 50 }))
@@ -111,7 +111,7 @@ describe('job.result() under load', () => {
     assert.deepEqual(new Set(codes), new Set(['COORD_NO_NODE']))
   })
 
-  it("avoids downloading other clients' results while it waits for jobs with custom ids", async () => {
+  it("avoids downloading other clients' results while it waits for jobs with custom ids @slow", async () => {
     await using ensemble = await createTestEnsemble(threeMembers)
     const [submitter, other] = ensemble.coords
     await ensemble.until(start(other, (value) => (value === 'large' ? 'x'.repeat(200_000) : value), { capacity: 5 }))
@@ -151,7 +151,7 @@ describe('job.result() with many concurrent callers', () => {
     assert.deepEqual(await ensemble.until(Promise.all(results), sweepIntervalMs / 2), expected)
   })
 
-  it('rejects after the last failed attempt, and resolves when called again after a manual retry', async () => {
+  it('rejects after the last failed attempt, and resolves when called again after a manual retry @slow', async () => {
     await using ensemble = await createTestEnsemble(threeMembers)
     const [submitter, worker] = ensemble.coords
     let isBroken = true

@@ -20,7 +20,7 @@ async function deletionOf(client: Client<unknown>, random: Random): Promise<stri
   return random.pick(random.pick(kinds))
 }
 
-describe('a job queue under random node deletions and clock jumps', () => {
+describe('a job queue under random node deletions and clock jumps @slow', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
     it(`completes every job (seed ${seed})`, async () => {
       const random = new Random(seed, 'deletions')

@@ -97,7 +97,7 @@ describe('jobs.list()', () => {
 
   const backlog = process.env['CI_FULL'] ? 100_000 : 2000
 
-  it(`does the same work for a page with 200 and with ${backlog} jobs`, async () => {
+  it(`does the same work for a page with 200 and with ${backlog} jobs @slow`, async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const [coord] = ensemble.coords
     const mails = coord.jobs<number>('mails')

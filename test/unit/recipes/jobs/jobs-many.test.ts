@@ -5,7 +5,7 @@ import { onCall } from '../fixture.ts'
 
 const count = 5000
 
-describe('a job queue under load', () => {
+describe('a job queue under load @slow', () => {
   it('needs about two writes per job and almost no reads', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs: 1 })
     const { coords } = ensemble

@@ -264,7 +264,7 @@ describe('an invalid argument to a job queue', () => {
 })
 
 describe('a job schedule', () => {
-  it('submits one job per occurrence, and the job runs even if the submitting process dies', async () => {
+  it('submits one job per occurrence, and the job runs even if the submitting process dies @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = ensemble.coords
     const schedules = ensemble.coords.map((coord) =>

@@ -11,7 +11,7 @@ const open = <const S extends number>(size: S) => createTestEnsemble({ size, val
 const test = testWith(() => open(1), 'coords')
 
 describe('job.result()', () => {
-  it('rejects with COORD_NO_NODE, not COORD_JOB_FAILED, if the result expires during an outage', async () => {
+  it('rejects with COORD_NO_NODE, not COORD_JOB_FAILED, if the result expires during an outage @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = ensemble.coords
     await ensemble.until(a.jobs('cards').work(() => ensemble.sleep(20_000)))
@@ -121,7 +121,7 @@ describe('job.result()', () => {
 })
 
 describe('job submission', () => {
-  test('preserves the order of jobs submitted in the same event-loop turn, even with custom ids', async (ensemble, [
+  test('preserves the order of jobs submitted in the same event-loop turn, even with custom ids @slow', async (ensemble, [
     a,
   ]) => {
     const order: number[] = []
@@ -170,7 +170,7 @@ describe('job submission', () => {
     assert.deepEqual([...news, jobs.job('ann').isNew], [true, false, false, undefined])
   })
 
-  it('times out during an outage as quickly as other writes, however many submissions are queued', async () => {
+  it('times out during an outage as quickly as other writes, however many submissions are queued @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = ensemble.coords
     await ensemble.until(b.jobs('mails').submit('first'))

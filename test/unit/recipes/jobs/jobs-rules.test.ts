@@ -243,7 +243,7 @@ describe('worker crash handling', () => {
     [1, 1],
     [3, 4],
   ] as const)
-    it(`dead-letters a job that always crashes its process after ${expected} runs (attempts: ${attempts})`, async () => {
+    it(`dead-letters a job that always crashes its process after ${expected} runs (attempts: ${attempts}) @slow`, async () => {
       await using ensemble = await open()
       const [submitter] = ensemble.coords
       const job = await ensemble.until(submitter.jobs('mails').submit(1))

@@ -15,7 +15,7 @@ const open = <const S extends number>(size: S, networkDelayMs = 1) =>
 const test = testWith(() => open(1), 'coords')
 
 describe('a job queue under adverse conditions', () => {
-  it('does not run a delayed job early when the wall clock of the dispatcher or the ensemble leader jumps', async () => {
+  it('does not run a delayed job early when the wall clock of the dispatcher or the ensemble leader jumps @slow', async () => {
     for (const which of ['master', 'leader']) {
       await using ensemble = await open(3)
       const [leader, master, other] = leaderFirst(ensemble.coords)
@@ -83,7 +83,7 @@ describe('a job queue under adverse conditions', () => {
     assert.equal(await ensemble.until(other.jobs('mails').job(id).status()), undefined)
   })
 
-  it('does not fail jobs that are assigned to a worker just as it closes', async () => {
+  it('does not fail jobs that are assigned to a worker just as it closes @slow', async () => {
     for (let ms = 0; ms <= 120; ms += 20) {
       await using ensemble = await open(3, 20)
       const [a, b, c] = ensemble.coords

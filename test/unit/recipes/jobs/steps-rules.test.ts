@@ -109,7 +109,7 @@ describe('the start of a step', () => {
     assert.deepEqual(started, [0, 1, 2])
   })
 
-  test('fails the job permanently if the history is full', async (ensemble, [a]) => {
+  test('fails the job permanently if the history is full @slow', async (ensemble, [a]) => {
     let calls = 0
     const { job, result, errors } = await start(ensemble, async (_, run) => {
       await run.waitFor('go')
@@ -473,7 +473,7 @@ describe('the result of a child job', () => {
 })
 
 describe('a loop of short waits', () => {
-  test('is replayed only in its first rounds, whatever timeoutMs is', async (ensemble, [a]) => {
+  test('is replayed only in its first rounds, whatever timeoutMs is @slow', async (ensemble, [a]) => {
     await ensemble.until(a.jobs('parcels').work(() => ensemble.sleep(300)))
     let runs = 0
     const loop: JobFunction = async (_, run) => {

@@ -273,7 +273,7 @@ describe('a job with steps', () => {
     assert.deepEqual([runs, charges], [2, 1])
   })
 
-  it("sleeps for the full duration after failovers have set the log's clock back", async () => {
+  it("sleeps for the full duration after failovers have set the log's clock back @slow", async () => {
     const networkDelayMs = { min: 20, max: 20 }
     await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json', networkDelayMs })
     const [a, b, c] = ensemble.coords
@@ -349,7 +349,7 @@ describe('a job handler that no longer owns its job', () => {
 })
 
 describe('step.write', () => {
-  test("applies its operations once, in the client's namespace", async (ensemble, [a]) => {
+  test("applies its operations once, in the client's namespace @slow", async (ensemble, [a]) => {
     await ensemble.until(a.create('/shop'))
     const fn: JobFunction = (_, run) =>
       run.step('book', (step) => step.write({ type: 'create', path: '/booking', data: { seats: 2 } }))
@@ -413,7 +413,7 @@ describe('a parent job', () => {
     assert.equal((await ensemble.until(a.jobs('parcels').counts())).waiting, 1)
   })
 
-  it('is resumed fewer than 50 times while 1,000 child jobs finish one by one', async () => {
+  it('is resumed fewer than 50 times while 1,000 child jobs finish one by one @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const [orders, parcels] = [ensemble.coords[0].jobs('orders'), ensemble.coords[0].jobs<number, number>('parcels')]
     let [starts, lastStartedAt, lastEndedAt] = [0, 0, 0]

@@ -68,7 +68,7 @@ describe('a key-value store', () => {
   })
 
   for (const length of [1, 20_000])
-    test(`answers alternating reads and writes of a key in order and in batches (${length} bytes)`, async (store, _, ensemble) => {
+    test(`answers alternating reads and writes of a key in order and in batches (${length} bytes) @slow`, async (store, _, ensemble) => {
       const values = range(100).map((index) => `${index}`.padEnd(length))
       const began = ensemble.now
       const calls = values.map((value) => [store.get('k'), store.set('k', value), store.get('k'), store.delete('k')])
@@ -85,7 +85,7 @@ describe('a key-value store', () => {
   })
 
   for (const length of [2_000, 20_000])
-    test(`deletes values of ${length} bytes in about as many writes as storing them takes`, async (store, _, ensemble) => {
+    test(`deletes values of ${length} bytes in about as many writes as storing them takes @slow`, async (store, _, ensemble) => {
       const values = range(200).map((index) => `${index}`.padEnd(length))
       await store.set('first', 1)
       const began = ensemble.now

@@ -56,7 +56,7 @@ describe('a key-value store', () => {
     assert.equal(await a.set('a', 'b'.repeat(499_998), { ifEquals: 'a'.repeat(499_998) }), true)
   })
 
-  test('returns a large deleted value to only one of two concurrent delete() calls', async (a, b) => {
+  test('returns a large deleted value to only one of two concurrent delete() calls @slow', async (a, b) => {
     const value = 'v'.repeat(100_000)
     await Promise.all([a.set('x', value), a.set('y', value)])
     const [x, y, , other] = await Promise.all([a.delete('x'), a.delete('y'), a.set('y', 1), b.delete('x')])
@@ -198,7 +198,7 @@ describe('a key-value store', () => {
     assert.deepEqual(values, ['first', undefined, '', 'second'])
   })
 
-  test('lists and clears several pages of keys without affecting other stores', async (a, b, ensemble) => {
+  test('lists and clears several pages of keys without affecting other stores @slow', async (a, b, ensemble) => {
     const other = ensemble.coords[0].keyValue('other')
     await Promise.all([other.set('k', 1), ...Array.from({ length: 2_100 }, (_, index) => a.set(`${index}`, index))])
     assert.equal(new Set(await b.keys()).size, 2_100)

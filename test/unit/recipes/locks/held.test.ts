@@ -3,7 +3,7 @@ import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 describe('a held lock', () => {
   for (const how of ['closes', 'is lost']) {
-    it(`aborts its signal before another process acquires the lock when the session ${how}, despite a reply backlog`, async () => {
+    it(`aborts its signal before another process acquires the lock when the session ${how}, despite a reply backlog @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3 })
       const [a, b, other] = ensemble.coords
       const paths = Array.from({ length: 200 }, (_, index) => `/l${index}`)

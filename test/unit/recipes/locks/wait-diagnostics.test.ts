@@ -46,7 +46,7 @@ describe('self-deadlock detection', () => {
     assert.match(String(warning?.message), /\/mails for 300 s, and this process holds 1 of its items/)
   })
 
-  it('warns only once, and not at all if another process holds the lock', async () => {
+  it('warns only once, and not at all if another process holds the lock @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3 })
     const [a, b] = ensemble.coords
     const warnings = await warningsDuring(async () => {

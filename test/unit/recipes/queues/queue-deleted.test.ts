@@ -89,7 +89,7 @@ describe('a queue item', () => {
     assert.deepEqual(taken.map(({ value }) => value).sort(), ['one', 'two'])
   })
 
-  it('is either returned to the caller or left for other consumers, no matter when take() is aborted', async () => {
+  it('is either returned to the caller or left for other consumers, no matter when take() is aborted @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3, valueEncoding: 'utf8' })
     const [a, b] = ensemble.coords
     let given = 0

@@ -36,7 +36,7 @@ describe('a rate limit', () => {
     await ensemble.until(Promise.all([tooLong, ...others]))
   })
 
-  it('keeps throughput between 60% and 100% of the limit under constant demand from five processes', async () => {
+  it('keeps throughput between 60% and 100% of the limit under constant demand from five processes @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, networkDelayMs: { min: 1, max: 5 }, seed: 3 })
     const perMs = 1_000
     const limit = 100
@@ -116,7 +116,7 @@ describe('a rate limit', () => {
     assert.equal(await entries(all(500)), 0)
   })
 
-  test('grants the full limit, however slowly the permits are taken', async (ensemble) => {
+  test('grants the full limit, however slowly the permits are taken @slow', async (ensemble) => {
     const calls = ensemble.coords[0].rateLimit('calls', { limit: 100, perMs: 3_600_000 })
     let granted = 0
     for (; granted < 200 && (await ensemble.until(calls.tryTake('ann'))); granted += 1) await ensemble.advance(2_000)

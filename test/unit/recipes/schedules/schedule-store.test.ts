@@ -29,7 +29,7 @@ describe('the schedule store', () => {
     assert.deepEqual([isPaused, fired], [true, 0])
   })
 
-  it('rejects a run started by a deposed leader that still believes it is the leader', async () => {
+  it('rejects a run started by a deposed leader that still believes it is the leader @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3 })
     const [late, other] = await lateFollower(ensemble)
     const everyMs = 10_000

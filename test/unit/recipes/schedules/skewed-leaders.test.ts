@@ -5,7 +5,7 @@ import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 const minute = 60_000
 const skewMs = 12 * minute
 
-describe("a schedule whose leader's clock is ahead", () => {
+describe("a schedule whose leader's clock is ahead @slow", () => {
   for (const how of ['returns after another leader', 'has its clock set back and forth'] as const)
     it(`neither skips nor repeats an occurrence if the skewed leader ${how}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 2 })

@@ -38,7 +38,7 @@ describe('a topic', () => {
     )
   })
 
-  it('delivers a burst to every subscriber even if it is interleaved with unrelated writes', async () => {
+  it('delivers a burst to every subscriber even if it is interleaved with unrelated writes @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, limits: smallWindow })
     const { leader, follower } = ensemble
     await ensemble.until(leader.create('/other'))
@@ -78,7 +78,7 @@ describe('a topic', () => {
     assert.deepEqual([chat, nested, ping, all], [['own'], ['nested'], [undefined], ['nested', 'own', undefined]])
   })
 
-  it("preserves a publisher's message order across several topics, even if a topic's node must first be created or recreated", async () => {
+  it("preserves a publisher's message order across several topics, even if a topic's node must first be created or recreated @slow", async () => {
     const networkDelayMs = { min: 0, max: 5 }
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs })
     const [a, b] = ensemble.coords

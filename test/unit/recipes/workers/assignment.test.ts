@@ -156,7 +156,7 @@ describe('task assignment', () => {
     )
   })
 
-  it('rebalances 50,000 tasks and handles later changes at a cost proportional to the moves', () => {
+  it('rebalances 50,000 tasks and handles later changes at a cost proportional to the moves @slow', () => {
     const table = new AssignmentTable('balanced')
     table.setWorker(worker('a'))
     for (const task of tasks(50_000, 'a')) table.setTask(task)

@@ -44,7 +44,7 @@ describe('a worker pool', () => {
     })
   }
 
-  it('leaves no nodes behind once all tasks are done and all workers are closed', async () => {
+  it('leaves no nodes behind once all tasks are done and all workers are closed @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
     const [a, b] = ensemble.coords
     const before = (await a.getChildren('/')).children

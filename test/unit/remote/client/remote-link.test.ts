@@ -117,7 +117,7 @@ describe('a remote session', () => {
     assert.equal(process.client.state, 'connected')
   })
 
-  it('marks its locks as lost before delivering any reply after a long stall', async () => {
+  it('marks its locks as lost before delivering any reply after a long stall @slow', async () => {
     for (let seed = 1; seed <= 6; seed += 1) {
       await using fleet = await Fleet.start({ seed, delayMs: { min: 5, max: 5 } })
       const { client, process } = fleet.connect({ sessionTimeoutMs: 2_000 })

@@ -61,7 +61,7 @@ describe('schema-driven message decoding', () => {
     assert.ok(isHello(read))
   })
 
-  it('skips a huge unknown field incrementally, without allocating memory for it', () => {
+  it('skips a huge unknown field incrementally, without allocating memory for it @slow', () => {
     const name = (text: string): Buffer => Buffer.concat([Buffer.from([0x60 | text.length]), Buffer.from(text)])
     const count = 4_000_000
     const bytes = Buffer.concat([

@@ -36,7 +36,7 @@ describe('a session that is lost while calls are queued', () => {
     'job submissions': (client) => client.jobs('mails').submit(new Uint8Array(1)),
   }
   for (const [name, call] of Object.entries(kinds))
-    it(`fails only the ${name} that were in flight, and runs the rest in the next session`, async () => {
+    it(`fails only the ${name} that were in flight, and runs the rest in the next session @slow`, async () => {
       const sessionTimeoutMs = 2000
       await using fleet = await Fleet.start({ members: 1, join: { sessionTimeoutMs }, delayMs: { min: 10, max: 10 } })
       const { client, process } = fleet.connect({ sessionTimeoutMs })

@@ -40,7 +40,7 @@ describe('acquiring exclusive ownership of a server endpoint', () => {
     last.release()
   })
 
-  it('waits for the current owner to release the endpoint if only the owner is listening on it', async () => {
+  it('waits for the current owner to release the endpoint if only the owner is listening on it @slow', async () => {
     const next = new SocketEndpointClaim(place(true), handlers)
     // The claimant checks its own endpoint after each reply from the owner.
     let replies = 0

@@ -243,7 +243,7 @@ describe('PeerLinks', () => {
     assert.ok(large !== -1 && buffers.slice(large + 1).every((bytes) => bytes < 10_000), buffers.join(', '))
   })
 
-  it('converges on one link when both members dial simultaneously, at startup and after a disconnect', async () => {
+  it('converges on one link when both members dial simultaneously, at startup and after a disconnect @slow', async () => {
     let replaced = 0
     for (let seed = 1; seed <= 50; seed++) {
       await using neighbourhood = new Neighbourhood(seed)

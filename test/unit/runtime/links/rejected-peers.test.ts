@@ -67,7 +67,7 @@ describe('warnings about rejected peers', () => {
     assert.equal(warnings.length, 1_001)
   })
 
-  it('are emitted on coord.member when a peer uses a different secret', async () => {
+  it('are emitted on coord.member when a peer uses a different secret @slow', async () => {
     await using world = new World()
     const [port, other] = (await freePorts(2)) as [number, number]
     const coord = await world.join(founders([port], { secret: 'of the members' })[0])

@@ -55,7 +55,7 @@ describe('socket-based process liveness detection', () => {
     return { child, sockets: socketsFrom(line) }
   }
 
-  it('reports a process as dead only after it has exited, while monitoring many processes at once', async () => {
+  it('reports a process as dead only after it has exited, while monitoring many processes at once @slow', async () => {
     const started = await Promise.all(Array.from({ length: 8 }, () => processes.start(live)))
     const clock = new SystemClock()
     const found = started.map(() => [] as string[])

@@ -79,7 +79,7 @@ describe('the sweep of liveness files', () => {
     assert.deepEqual([names().length, names()[0]], [retainedMax, `${nameOf(2)}-dead-2`])
   })
 
-  it('probes a bounded number of processes, and skips those that are known to be dead', async () => {
+  it('probes a bounded number of processes, and skips those that are known to be dead @slow', async () => {
     for (let number = 0; number < probesMax + 5; number++) writeFileSync(folder.at(nameOf(number)), '')
     const counts = []
     for (let time = 0; time < 3; time++) {

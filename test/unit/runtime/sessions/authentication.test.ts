@@ -194,7 +194,7 @@ describe('a session with slow authentication', () => {
     assert.equal((await ensemble.until(reading)).data, 'x')
   })
 
-  it('limits concurrent password hashing, so that durable writes are not blocked', async () => {
+  it('limits concurrent password hashing, so that durable writes are not blocked @slow', async () => {
     await using world = new World()
     const coord = await world.join({ storage: new FileStorage(world.folder()), requestTimeoutMs: 60_000 })
     let done = 0

@@ -132,7 +132,7 @@ const reads: Readonly<Record<string, readonly [ReadOperation, string]>> = {
   ],
 }
 
-describe('server-side call validation', () => {
+describe('server-side call validation @slow', () => {
   for (const [kind, opening] of Object.entries<Partial<SessionOpening>>({
     'a session': {},
     'a session whose client assigns write sequence numbers': { answeredThrough: 0 },

@@ -95,7 +95,7 @@ describe('checkpoints', () => {
     })
   })
 
-  it('a growing tree needs only a few checkpoints to keep the log short', async () => {
+  it('a growing tree needs only a few checkpoints to keep the log short @slow', async () => {
     const checkpoints: string[] = []
     const note = (message: unknown): void => void checkpoints.push((message as { readonly type: string }).type)
     const world = new World({

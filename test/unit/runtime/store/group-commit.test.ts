@@ -145,7 +145,7 @@ describe('group commit', () => {
     await store.end()
   }
 
-  it('writes a checkpoint incrementally without blocking later changes', async () => {
+  it('writes a checkpoint incrementally without blocking later changes @slow', async () => {
     const snapshot = snapshotOf(20_000)
     const done = journal.checkpoint(snapshot)
     journal.persist(1, { append: batch(1, zxidZero) })
@@ -205,7 +205,7 @@ describe('group commit', () => {
     ])
   })
 
-  it('writes more checkpoint chunks per commit on a slow disk, up to a limit', async () => {
+  it('writes more checkpoint chunks per commit on a slow disk, up to a limit @slow', async () => {
     const done = journal.checkpoint(snapshotOf(40_000))
     while (!store.isBusy) await turn()
     for (let turns = 0; turns < 50; turns += 1) await turn()
@@ -217,7 +217,7 @@ describe('group commit', () => {
     assert.equal(await done, true)
   })
 
-  it('speeds up a running checkpoint when another snapshot request is waiting for it to finish', async () => {
+  it('speeds up a running checkpoint when another snapshot request is waiting for it to finish @slow', async () => {
     const state = stateOf(20_000)
     const done = journal.checkpoint(frozen(state))
     while (!store.isBusy) await turn()
@@ -230,7 +230,7 @@ describe('group commit', () => {
     assert.equal(next?.isAwaited, false)
   })
 
-  it('speeds up a checkpoint when the log grows quickly', async () => {
+  it('speeds up a checkpoint when the log grows quickly @slow', async () => {
     const state = stateOf(20_000)
     const done = journal.checkpoint(frozen(state))
     while (!store.isBusy) await turn()
@@ -266,7 +266,7 @@ describe('group commit', () => {
     assert.equal(store.changes.length, before)
   })
 
-  it('releases its snapshot of the state when stopped during a checkpoint', async () => {
+  it('releases its snapshot of the state when stopped during a checkpoint @slow', async () => {
     const snapshot = snapshotOf(20_000)
     const done = journal.checkpoint(snapshot)
     while (!store.isBusy) await turn()

@@ -22,7 +22,7 @@ describe('the system clock', () => {
     }
   })
 
-  it('uses the real timers even if fake timers were installed before the module was loaded', async () => {
+  it('uses the real timers even if fake timers were installed before the module was loaded @slow', async () => {
     // The program runs without tsx, whose loader needs the real `Date` on Node.js 22 and later.
     const clock = pathToFileURL(await built('lib/runtime/time/system-clock.ts')).href
     // Mimic Jest, Vitest and sinon, whose fake clock keeps the original functions.
@@ -49,7 +49,7 @@ describe('the system clock', () => {
     assert.deepEqual(warnings, [])
   })
 
-  it('fires timers on time after system sleep, even if nothing reads the clock', async () => {
+  it('fires timers on time after system sleep, even if nothing reads the clock @slow', async () => {
     // Run in a separate process, so that the time sources can be replaced before the clock is loaded.
     const system = JSON.stringify(new URL('../../../../lib/runtime/time/system-clock.ts', import.meta.url).href)
     const program = `
@@ -69,7 +69,7 @@ describe('the system clock', () => {
     assert.equal(await printedBy(program), 'fired 1\n')
   })
 
-  it('does not wake the process at the original deadline of a postponed timer', async () => {
+  it('does not wake the process at the original deadline of a postponed timer @slow', async () => {
     const system = JSON.stringify(new URL('../../../../lib/runtime/time/system-clock.ts', import.meta.url).href)
     const program = `
       const { setTimeout } = globalThis
