@@ -85,11 +85,13 @@ export class Staging {
     return { zxid, number: staged.number, chunks, bytes: staged.bytes, crc: staged.crc }
   }
 
-  /** Abandons the staged checkpoint and closes its file. */
+  /** Abandons the staged checkpoint and frees its space. */
   async close(): Promise<void> {
     const staged = this.#staged
     this.#staged = undefined
     await staged?.flushing
+    // Use the descriptor, because the name may belong to another owner of the store by now.
+    await staged?.file.truncate(0).catch(() => {})
     await staged?.file.close()
   }
 

@@ -158,6 +158,7 @@ export function ownedFiles(files: Files, owner: Owner): Files {
   return {
     directory: files.directory,
     makeDirectory: () => files.makeDirectory(),
+    measure: async () => files.measure?.(),
     list: () => files.list(),
     versionOf: (name) => files.versionOf(name),
     open: (name, mode) => (mode === 'read' ? files.open(name, mode) : owner.open(name, mode)),

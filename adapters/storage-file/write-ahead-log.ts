@@ -40,8 +40,9 @@ function roomFor(payloadBytes: number, usual: number): number {
 
 export class WriteAheadLog {
   readonly #files: Files
-  /** The configured segment size. */
-  readonly #segmentBytes: number
+  /** The size to which segments grow. */
+  #segmentBytes: number
+  #sparesMax = sparesMax
   #segment: Segment
   #seed: number
   #file: OpenFile
@@ -126,6 +127,13 @@ export class WriteAheadLog {
     await before.close()
   }
 
+  /** Limits the size of new segments. Unless `keepsSpares` is set, removes obsolete segments instead of reusing them. */
+  limitSpace(segmentBytes: number, keepsSpares: boolean): void {
+    this.#segmentBytes = segmentBytes
+    this.#sparesMax = keepsSpares ? sparesMax : 0
+    for (const { name } of this.#spares.splice(this.#sparesMax)) this.later(() => this.#files.remove(name))
+  }
+
   /** Queues a background task and ignores its errors. */
   later(job: () => Promise<void>): void {
     this.#background = this.#background.then(job).catch(() => {})
@@ -177,7 +185,7 @@ export class WriteAheadLog {
   async #releaseSegment(number: number): Promise<void> {
     const bytes = this.#lengths.get(number)
     this.#lengths.delete(number)
-    if (bytes !== this.#segmentBytes || this.#spares.length >= sparesMax) {
+    if (bytes !== this.#segmentBytes || this.#spares.length >= this.#sparesMax) {
       await removeByPieces(this.#files, segmentName(number))
       return
     }

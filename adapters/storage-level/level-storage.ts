@@ -9,8 +9,10 @@
 import { randomBytes } from 'node:crypto'
 import type { CoordError } from '../../lib/base/errors.ts'
 import type { Storage, StorageChange, StoredState } from '../../lib/ports/index.ts'
+import type { StorageSpace } from '../../lib/ports/storage.ts'
 import { GuardedStorage, type Store } from '../storage-shared/guarded-storage.ts'
 import { RollbackCheck } from '../storage-shared/rollback-check.ts'
+import { measureDirectory } from '../storage-shared/space.ts'
 import { type Operation, stageChange } from './change.ts'
 import { directoryOf, type LevelDirectory } from './directory.ts'
 import { asCoordError, isUnreadable } from './failures.ts'
@@ -107,7 +109,24 @@ class LevelStore implements Store {
   }
 
   write(change: StorageChange): Promise<void> {
-    return this.#write(this.#ledger, change)
+    const written = this.#write(this.#ledger, change)
+    return change.checkpoint === undefined || this.#directory === undefined
+      ? written
+      : written.then(() => this.#compactIfTight())
+  }
+
+  async measureSpace(): Promise<StorageSpace | undefined> {
+    const space = this.#directory && (await measureDirectory(this.#directory.location))
+    // A compaction writes its output before it deletes its input.
+    return space && { ...space, logReserveBytes: (space.freeBytes + space.usedBytes) / 3 }
+  }
+
+  /** Frees the space of the previous checkpoint and the purged log, which LevelDB would keep for an unknown time. */
+  async #compactIfTight(): Promise<void> {
+    const space = await this.measureSpace().catch(() => undefined)
+    if (space === undefined || space.freeBytes > 3 * space.usedBytes) return
+    const db = this.#db as { compactRange?: (start: string, end: string, options: object) => Promise<void> }
+    await db.compactRange?.(everything.gte, everything.lt, { keyEncoding: 'utf8' })
   }
 
   async #write(ledger: Ledger, change: StorageChange, before: readonly Operation[] = []): Promise<void> {

@@ -9,6 +9,7 @@
  */
 import { assert, CoordError, hasCode } from '../../lib/base/errors.ts'
 import type { ChunkTaker, Storage, StorageChange, StoredState } from '../../lib/ports/index.ts'
+import type { StorageSpace } from '../../lib/ports/storage.ts'
 
 /** The storage backend that {@link GuardedStorage} wraps. */
 export interface Store {
@@ -23,6 +24,7 @@ export interface Store {
   write(change: StorageChange): Promise<void>
   /** Replaces the store's entire contents with `change`. May also be called after `open` found the store damaged. */
   overwrite(change: StorageChange): Promise<void>
+  measureSpace?(): Promise<StorageSpace | undefined>
   close(): Promise<void>
   /** Converts an error from `open` to the `CoordError` that the caller receives. */
   asCoordError(error: unknown): CoordError
@@ -102,6 +104,11 @@ export class GuardedStorage implements Storage {
     this.#isOpen = true
     this.#failure = undefined
     this.#isDamaged = false
+  }
+
+  /** @internal */
+  async measureSpace(): Promise<StorageSpace | undefined> {
+    return this.durable && this.#closing === undefined ? this.#store.measureSpace?.() : undefined
   }
 
   close(): Promise<void> {

@@ -1,10 +1,13 @@
-/** The error of a write that the memory budget has rejected. Quotas share its code, but do not clear by themselves. */
+/** The error of a write that a budget for memory or disk space has rejected. Quotas share its code. */
 import { CoordError, type CoordErrorDetails } from './errors.ts'
 
 const brand = Symbol.for('embedded-coord.budgetError')
 const causesMax = 8
 
-export function budgetError(message: string, details?: CoordErrorDetails): CoordError {
+/** `budget` describes the limit and its member, as the leader has recorded them. */
+export function budgetError(budget: string, details?: CoordErrorDetails): CoordError {
+  const write = details?.path === undefined ? 'the write' : `the write to ${details.path}`
+  const message = `${write} was rejected because the data has nearly or fully used ${budget}. Let workers drain the queues, delete data or dead letters, or raise that limit`
   return Object.defineProperty(new CoordError('COORD_QUOTA_EXCEEDED', message, details), brand, { value: true })
 }
 

@@ -17,6 +17,11 @@ export class DeadlineQueue {
    */
   readonly #entries = new Heap<Entry>(isBefore)
 
+  /** The number of subjects. */
+  get size(): number {
+    return this.#times.size
+  }
+
   /** The earliest deadline, or undefined if the queue is empty. */
   get nextAt(): number | undefined {
     for (let { first } = this.#entries; first !== undefined; { first } = this.#entries) {

@@ -97,6 +97,17 @@ export interface Storage {
   readBack?(take?: ChunkTaker): Promise<StoredState>
   /** Applies a change atomically. If `durable` is true, resolves only after the change is synced. */
   commit(change: StorageChange): Promise<void>
+  /** @internal Measures the store's volume. It may be called during a commit. */
+  measureSpace?(): Promise<StorageSpace | undefined>
   /** Closes the store after waiting for any commit in progress. Idempotent. */
   close(): Promise<void>
+}
+
+/** The disk space of a store, in bytes. */
+export interface StorageSpace {
+  readonly freeBytes: number
+  /** The size of the store's own files. */
+  readonly usedBytes: number
+  /** The space that a short log needs. */
+  readonly logReserveBytes: number
 }

@@ -1,5 +1,6 @@
 /** Converts a failed call result into a CoordError with the code, the namespace-relative path and a hint. */
 
+import { budgetError } from '../../base/budget-error.ts'
 import { CoordError, type ErrorCode, errorCodes } from '../../base/errors.ts'
 import type { ErrorResult, Operation } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
@@ -15,7 +16,7 @@ export type FailedOperation = Operation | ReadOperation | NodeRead
 /** Throws if the result is an error. For a multi, the error describes the first operation that failed. */
 export function throwIfError(result: CallResult, strip: (path: string) => string, operation?: FailedOperation): void {
   if (result.type !== 'error') return
-  const { index, results: absolute } = result as ErrorResult
+  const { index, results: absolute, budget } = result as ErrorResult
   const results = absolute?.map((sub) =>
     'path' in sub && sub.path !== undefined ? { ...sub, path: strip(sub.path) } : sub,
   )
@@ -23,6 +24,7 @@ export function throwIfError(result: CallResult, strip: (path: string) => string
   const found = result.path === undefined ? (failed as ErrorResult | undefined)?.path : strip(result.path)
   const all = found === undefined ? pathsIn(operation).map(strip) : []
   const path = found ?? (all.length === 1 ? all[0] : undefined)
+  if (budget !== undefined) throw withDeeperStack(() => budgetError(budget, { path, index, results }))
   const reason = 'reason' in result ? result.reason : (hintFor(result.code, path, operation, index) ?? listOf(all))
   const message = reason === undefined ? undefined : `${errorCodes[result.code].text}: ${reason}`
   throw withDeeperStack(() => new CoordError(result.code, message, { path, index, results }))

@@ -41,6 +41,7 @@ export function checkJoinOptions(options: JoinOptions): void {
   if (options.advertise !== undefined) requireShortAddress('advertise', options.advertise)
   for (const name of ['sessionTimeoutMs', 'requestTimeoutMs', 'joinTimeoutMs'] as const) requireMs(name, options[name])
   requireMs('crashDelayMs', options.crashDelayMs, 0)
+  checkMemoryBudget(options.memoryBudget)
   checkThread(options)
   requireFlag('readOnly', options.readOnly)
   checkAuthSchemes(options.authSchemes)
@@ -264,4 +265,13 @@ function isDiscovery(peers: unknown): boolean {
   if (typeof peers['find'] === 'function') return typeof peers['description'] === 'string'
   if ('dns' in peers) return Object.keys(peers).every((name) => dnsNames.has(name))
   return 'file' in peers && Object.keys(peers).length === 1
+}
+
+/** A smaller budget was probably meant in megabytes. */
+const memoryBudgetMin = 0x1_0000
+
+function checkMemoryBudget(bytes: unknown): void {
+  if (bytes === undefined || (typeof bytes === 'number' && bytes >= memoryBudgetMin)) return
+  const message = `memoryBudget must be at least ${memoryBudgetMin} bytes, such as 100 * 2 ** 20 for 100 MiB, or Infinity, not ${textOf(bytes)}`
+  throw typeof bytes === 'number' ? new RangeError(message) : new TypeError(message)
 }

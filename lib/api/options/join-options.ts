@@ -219,6 +219,12 @@ export interface JoinOptions<E extends ValueEncoding = ValueEncoding> {
    */
   readonly crashDelayMs?: number | undefined
   /**
+   * The memory that the data may take on this member, in bytes. At this size, writes that add data reject with
+   * `COORD_QUOTA_EXCEEDED`; long queues reject new work from 90% of it. `Infinity` sets no limit.
+   * @defaultValue nearly all that the heap limit and the container's limit allow
+   */
+  readonly memoryBudget?: number | undefined
+  /**
    * How long a call may wait for a quorum, in milliseconds.
    * @defaultValue 10,000
    */

@@ -3,6 +3,7 @@
  * its queue, and removed when the queue's root node is deleted.
  */
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
+import type { ChangeList } from '../tree/change-list.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRecord, DecisionRequest } from '../tree/decisions.ts'
 import { type Decider, type EvaluationContext, warnOfQuota } from '../tree/evaluate.ts'
@@ -49,6 +50,23 @@ export class JobDispatchers implements Decider<'jobs'> {
    * time may be too early, but never too late.
    */
   readonly #delayEnds = new DeadlineQueue()
+  /** The sum of the dispatchers' index sizes, and each one's part of it. Undefined until it is first needed. */
+  #indexSize: number | undefined
+  readonly #counted = new WeakMap<JobDispatcher, number>()
+
+  /** The memory of all dispatchers, in units of one due job. */
+  get indexSize(): number {
+    if (this.#indexSize !== undefined) return this.#indexSize
+    this.#indexSize = 0
+    for (const dispatcher of this.#dispatchers.values()) this.#count(dispatcher, dispatcher.indexSize)
+    return this.#indexSize
+  }
+
+  #count(dispatcher: JobDispatcher, size: number): void {
+    if (this.#indexSize === undefined) return
+    this.#indexSize += size - (this.#counted.get(dispatcher) ?? 0)
+    this.#counted.set(dispatcher, size)
+  }
 
   get isEmpty(): boolean {
     return this.#dispatchers.size === 0
@@ -135,11 +153,13 @@ export class JobDispatchers implements Decider<'jobs'> {
     for (const dispatcher of concerned) {
       if (tree.find(dispatcher.root) === undefined) {
         this.#dispatchers.delete(dispatcher.root)
+        this.#count(dispatcher, 0)
         this.#due.cancel(dispatcher.root)
         this.#delayEnds.cancel(dispatcher.root)
         continue
       }
       yield* dispatcher.complete(context, hasSucceeded)
+      this.#count(dispatcher, dispatcher.indexSize)
       this.#due.cancel(dispatcher.root)
       this.#due.schedule(dispatcher.root, dispatcher.dueAt)
       this.#scheduleDelayEnd(dispatcher)
@@ -147,10 +167,10 @@ export class JobDispatchers implements Decider<'jobs'> {
   }
 
   /** Adds to `concerned` the dispatcher of every queue that is affected by `changes`, starting at index `start`. */
-  *#addChanged(concerned: Set<JobDispatcher>, changes: readonly TreeChange[], start: number): Steps<void> {
+  *#addChanged(concerned: Set<JobDispatcher>, changes: ChangeList, start: number): Steps<void> {
     let lastPrefix: string | undefined
     for (let index = start; index < changes.length; index += 1) {
-      const { path } = changes[index] as TreeChange
+      const { path } = changes.at(index) as TreeChange
       if (lastPrefix !== undefined && path.startsWith(lastPrefix)) continue
       const dispatcher = this.#dispatchers.nearest(path)
       if (dispatcher !== undefined) {

@@ -109,7 +109,7 @@ export class StepSweeper {
   *#take(context: EvaluationContext, start: number, mayAct: boolean): Steps<number> {
     const { tree } = context
     let index = start
-    for (let change = context.changes[index]; change !== undefined; change = context.changes[++index]) {
+    for (let change = context.changes.at(index); change !== undefined; change = context.changes.at(++index)) {
       const { type, path, data } = change
       const folder = parentOf(path)
       if (folder === this.#steps) {

@@ -1,10 +1,10 @@
 /**
  * The action codes, outcome codes and limits of the `keyValue` operation, shared by the state machine and the client.
  */
-import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
+import type { Decided, DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 
 export type KeyCommand = DecisionRequest<'keyValue'>['commands'][number]
-export type KeyResult = DecisionAnswer<'keyValue'>['results'][number]
+export type KeyResult = DecisionAnswer<'keyValue'>['results'][number] & Pick<Decided<'keyValue'>, 'budget'>
 
 /**
  * The action of a command. The numbers are stored in the log and must not change. The actions after `add` require

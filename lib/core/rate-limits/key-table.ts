@@ -25,6 +25,7 @@ export class KeyTable {
   readonly #limits = new Map<string, LimitKeys>()
   /** The paths of the rate limits, ordered by when each limit must next be checked for expired keys. */
   readonly #ends = new DeadlineQueue()
+  size = 0
 
   get isEmpty(): boolean {
     return this.#limits.size === 0
@@ -51,6 +52,7 @@ export class KeyTable {
     const known = limit.lists.get(key)
     limit.lists.set(key, lists)
     const end = lastEndOf(lists)
+    if (known === undefined) this.size += 1
     if (known === undefined) countKeys(tree, path, 1)
     else if (lastEndOf(known) <= end) return
     limit.ends.schedule(key, end)
@@ -60,6 +62,7 @@ export class KeyTable {
   delete(path: string, key: string, tree: DataTree): void {
     const limit = this.#limits.get(path)
     if (limit?.lists.delete(key) !== true) return
+    this.size -= 1
     countKeys(tree, path, -1)
     limit.ends.cancel(key)
     if (limit.lists.size > 0) return

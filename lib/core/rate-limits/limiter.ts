@@ -7,6 +7,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRecord, DecisionRequest } from '../tree/decisions.ts'
 import type { Decider, EvaluationContext } from '../tree/evaluate.ts'
 import type { ErrorResult } from '../tree/operation.ts'
+import { rejectsGrowth } from '../tree/pressure.ts'
 import { KeyTable } from './key-table.ts'
 import { LimitOperation } from './limit-operation.ts'
 import { type PermitList, serialOf } from './permit-list.ts'
@@ -20,6 +21,11 @@ const listsPerRecord = 64
 export class RateLimiter implements Decider<'limit'> {
   readonly #keys = new KeyTable()
   #serial = 0
+
+  /** The number of keys of all limits. */
+  get keyCount(): number {
+    return this.#keys.size
+  }
 
   get isEmpty(): boolean {
     return this.#keys.isEmpty
@@ -41,7 +47,7 @@ export class RateLimiter implements Decider<'limit'> {
     let room = wanted > 0 ? this.#keys.roomAt(path, wanted, stamp.clockMs, tree) : Number.POSITIVE_INFINITY
     const items = request.items.map(({ key, calls }) => {
       const isNew = operation.isNew(key)
-      const answer = operation.grant(key, calls, !isNew || room > 0)
+      const answer = operation.grant(key, calls, !isNew || (room > 0 && !rejectsGrowth(context)))
       if (isNew && answer.granted > 0) room -= 1
       return answer
     })

@@ -56,6 +56,14 @@ export class LeafStore {
   readonly #gone: number[] = []
   /** The ACLs by address. Most leaves have the open ACL and need no entry. */
   readonly #acls = new Map<Address, Acl>()
+  /** The number of leaves. */
+  count = 0
+  #unnamed = 0
+
+  /** The number of ACLs and names that stay on the heap. */
+  get extrasCount(): number {
+    return this.#acls.size + this.#unnamed
+  }
 
   /** The total size of the blocks in bytes. */
   get bytes(): number {
@@ -94,6 +102,8 @@ export class LeafStore {
     const size = this.#sizeFor(length + nameLength)
     const block = size.open.at(-1) ?? this.#newBlock(size)
     const slot = takeSlot(block)
+    this.count += 1
+    if (nameLength === 0) this.#unnamed += 1
     if (block.taken === block.slots) size.open.pop()
     const at = slot * size.slotBytes
     const { view } = block.bytes
@@ -166,6 +176,8 @@ export class LeafStore {
 
   remove(address: Address): void {
     this.#acls.delete(address)
+    this.count -= 1
+    if (!this.hasName(address)) this.#unnamed -= 1
     const block = this.#blockAt(address)
     const { size, bytes } = block
     const slot = address & slotMask

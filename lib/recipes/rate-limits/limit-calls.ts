@@ -5,8 +5,10 @@
 
 import type { DecisionAnswer, DecisionRequest } from '../../api/recipe-context.ts'
 import { requireShortPath } from '../../api/values/size-limits.ts'
+import { budgetError } from '../../base/budget-error.ts'
 import { CoordError } from '../../base/errors.ts'
 import { sleep } from '../../base/sleep.ts'
+import type { Decided } from '../../core/tree/decisions.ts'
 import type { Timer } from '../../ports/clock.ts'
 import {
   hasCode,
@@ -348,19 +350,23 @@ export class LimitCalls {
 
   #settle(
     requested: readonly (readonly [string, Call[]])[],
-    answer: DecisionAnswer<'limit'>,
+    answer: Decided<'limit'>,
     began: number,
     isLate: boolean,
   ): void {
-    const { uses } = this.#kind
-    const { serial, end } = answer
+    const { uses, path } = this.#kind
+    const { serial, end, budget } = answer
     const again: [string, Call[]][] = []
     if (this.#denied.size > deniedKeysMax) this.#denied.clear()
     for (const [index, [key, calls]] of requested.entries()) {
       const { granted, left: remaining, moreMs: resetMs } = answer.items[index] as Item
       if (granted < calls.length && remaining >= uses) {
         for (const { reject } of calls)
-          reject(new CoordError('COORD_QUOTA_EXCEEDED', undefined, { path: this.#kind.path }))
+          reject(
+            budget === undefined
+              ? new CoordError('COORD_QUOTA_EXCEEDED', undefined, { path })
+              : budgetError(budget, { path }),
+          )
         continue
       }
       if (isLate && granted > 0) {

@@ -6,9 +6,12 @@
  * the record of the epochs and entries that it acknowledged under the old id.
  */
 
+import { backoffMs } from '../../base/backoff.ts'
+import { bytesText } from '../../base/byte-text.ts'
 import { CoordError, hasCode, messageOf } from '../../base/errors.ts'
 import { type Zxid, zxidZero } from '../../base/zxid.ts'
 import type { Peer } from '../../core/peer.ts'
+import { estimateSize } from '../../core/state/size-estimate.ts'
 import { weightOf } from '../../core/zab/batch.ts'
 import type { MemberRecord } from '../../core/zab/configuration.ts'
 import type { PersistChange } from '../../core/zab/output.ts'
@@ -22,6 +25,7 @@ import type { MemberOptions } from '../member-options.ts'
 import { Pacer } from '../time/pacer.ts'
 import { CheckpointPolicy } from './checkpoint-policy.ts'
 import { clockNoteName, clockNoteOf } from './clock-note.ts'
+import { DiskBudget, type DiskBudgetHandlers } from './disk-budget.ts'
 import { doubtName, encodeDoubt } from './doubt-note.ts'
 import { GroupCommitter, type StoreWrites } from './group-commit.ts'
 import { Recovery } from './recovery.ts'
@@ -36,7 +40,7 @@ export interface OpenedStore {
   readonly recovery?: Recovery | undefined
 }
 
-export interface MemberStoreHandlers {
+export interface MemberStoreHandlers extends DiskBudgetHandlers {
   /** Whether there are other members that can restore the store. */
   hasPeers(): boolean
   /** Reports progress while the store is read. */
@@ -51,7 +55,10 @@ export interface MemberStoreHandlers {
 /** The contents of a new store, also used for a store that is waiting to be restored. */
 export const emptyStore: StoredState = { values: new Map(), checkpoint: undefined, records: [] }
 
+const checkpointRetryMs = { first: 5000, max: 300_000 } as const
+
 export class MemberStore {
+  readonly disk: DiskBudget
   readonly #options: MemberOptions
   readonly #diagnostics: MemberDiagnostics
   readonly #handlers: MemberStoreHandlers
@@ -69,11 +76,16 @@ export class MemberStore {
    * next checkpoint has saved the verified state.
    */
   #isDoubtOver = false
+  /** The consecutive checkpoints during which the store has failed. Each failure interrupts the member's service. */
+  #failedCheckpoints = 0
+  #retryAt = 0
+  #hasWarnedOfCheckpoint = false
 
   constructor(options: MemberOptions, diagnostics: MemberDiagnostics, handlers: MemberStoreHandlers) {
     this.#options = options
     this.#diagnostics = diagnostics
     this.#handlers = handlers
+    this.disk = new DiskBudget(options.storage, options.clock, handlers)
     this.checkpoints = new CheckpointPolicy(options.limits, options.name)
     this.committer = this.#newCommitter(false)
   }
@@ -89,6 +101,7 @@ export class MemberStore {
       if (!storage.durable) return { stored: await storage.open(), damage: undefined }
       const again = isAgain ? storage.readBack?.(recovery.take) : undefined
       const stored = await (again ?? storage.open(recovery.take))
+      if (storage.measureSpace !== undefined) await this.disk.measure()
       return { stored, damage: undefined, recovery }
     } catch (error) {
       if (hasCode(error, 'COORD_STORE_DAMAGED')) return this.#toRestore(error)
@@ -154,7 +167,9 @@ export class MemberStore {
     const note = change.clock && clockNoteOf(change.clock, this.#options.clock)
     if (note !== undefined) this.committer.remember(clockNoteName, note)
     this.committer.persist(token, change)
-    if (change.append !== undefined) this.checkpoints.noteAppended(weightOf(change.append))
+    if (change.append === undefined) return
+    this.checkpoints.noteAppended(weightOf(change.append))
+    this.disk.refresh()
   }
 
   #noteDoubt(doubtedAt: Zxid): void {
@@ -170,10 +185,17 @@ export class MemberStore {
     // state, or may still be replaying a long log.
     if (!this.#options.storage.durable || !status.serving || this.#isResting) return
     const [records, bytes] = [state.tree.nodeCount + state.sessions.size, this.committer.checkpointBytes]
+    const { disk: nextBytes } = estimateSize(state)
+    this.disk.warnIfLow(nextBytes)
+    if (this.disk.needsCheckpoint(bytes, this.checkpoints.logBytes, nextBytes)) {
+      if (!this.committer.isCheckpointing) this.checkpoints.demand()
+      // A reader that is awaited is no longer throttled.
+      if (state.tree.frozen !== undefined) state.tree.frozen.isAwaited = true
+    }
     // Only one point-in-time view of the state can exist at a time, so do not start a checkpoint while a snapshot
     // transfer or another checkpoint is in progress.
     const mayBegin = !(this.committer.isCheckpointing || state.isFrozen || !state.isWhole)
-    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet)) {
+    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet) || this.#mustPostpone(nextBytes)) {
       if (this.checkpoints.isDue(records, bytes, true)) this.#awaitQuiet(peer)
       return
     }
@@ -181,6 +203,26 @@ export class MemberStore {
     const { lastZxid: zxid } = state
     const configurations = zab.configurations.at(zxid)
     this.#checkpoint({ zxid, configurations, marks: zab.memberWatermarks(), state: state.freeze() })
+  }
+
+  #mustPostpone(checkpointBytes: number): boolean {
+    if (this.#failedCheckpoints > 0 && this.#options.clock.now() < this.#retryAt) return true
+    if (this.disk.fits(checkpointBytes)) return false
+    this.disk.refresh()
+    // Within the budget, the space is only taken until the store has removed its previous checkpoint.
+    if (this.#hasWarnedOfCheckpoint || checkpointBytes <= this.disk.bytes) return true
+    this.#hasWarnedOfCheckpoint = true
+    this.#handlers.warn(
+      `a checkpoint of about ${bytesText(checkpointBytes)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it`,
+    )
+    return true
+  }
+
+  /** Cancels the checkpoint in progress, and makes another one due. */
+  restartCheckpoint(): void {
+    if (!this.committer.isCheckpointing) return
+    this.committer.abandonCheckpoint()
+    this.checkpoints.demand()
   }
 
   /**
@@ -215,6 +257,13 @@ export class MemberStore {
     const since = clock.now()
     try {
       await storage.commit(change)
+      if (change.checkpoint === undefined) return
+      this.#failedCheckpoints = 0
+      this.#hasWarnedOfCheckpoint = false
+    } catch (error) {
+      if (this.committer.isCheckpointing || change.checkpoint !== undefined)
+        this.#retryAt = clock.now() + backoffMs(checkpointRetryMs, this.#failedCheckpoints++)
+      throw error
     } finally {
       metrics?.add('storeSync', clock.now() - since)
     }

@@ -1,0 +1,66 @@
+/**
+ * The writes that are rejected when memory or disk space is short. The leader records the pressure in each batch
+ * (core/zab/budgets.ts), so every replica rejects the same writes, and a replay gives the same results. The rules and
+ * numbers in this file are therefore part of the log format.
+ */
+
+import { isSystemPath } from './data-tree.ts'
+import type { CreateOperation, EntryStamp, MultiOperation } from './operation.ts'
+import type { Znode } from './znode.ts'
+
+/** A value of up to this size may always be overwritten, so that a counter can gain a digit. */
+const smallValueBytes = 512
+const backlog = { bytes: 0x10_0000, bytesPerNode: 512 } as const
+
+export interface PressureContext {
+  readonly stamp: EntryStamp
+  /** Whether the current operation is exempt from the budget. */
+  continuesWork?: boolean | undefined
+  /** Whether the budget has rejected the current operation, or one of its items. */
+  isOverBudget?: boolean | undefined
+}
+
+function reject(context: PressureContext): boolean {
+  if (context.continuesWork === true) return false
+  context.isOverBudget = true
+  return true
+}
+
+export function rejectsGrowth(context: PressureContext): boolean {
+  return context.stamp.pressure?.isFull === true && reject(context)
+}
+
+/**
+ * Whether a queue with these folders rejects a new item. Long queues do so before the budget is used up, which leaves
+ * room for the writes of the work that drains them.
+ */
+export function rejectsWork(context: PressureContext, ...folders: readonly (Znode | undefined)[]): boolean {
+  const { pressure } = context.stamp
+  return pressure !== undefined && (pressure.isFull || folders.some(isBacklog)) && reject(context)
+}
+
+export function rejectsCreate(context: PressureContext, { path, mode }: CreateOperation, parent?: Znode): boolean {
+  if (context.stamp.pressure === undefined || !mode.startsWith('persistent') || isSystemPath(path)) return false
+  return mode.includes('sequential') ? rejectsWork(context, parent) : rejectsGrowth(context)
+}
+
+export function rejectsOverwrite(context: PressureContext, node: Znode, bytes: number): boolean {
+  if (context.stamp.pressure === undefined || node.mode === 'ephemeral') return false
+  return bytes > Math.max(node.dataLength, smallValueBytes) && rejectsGrowth(context)
+}
+
+/**
+ * Whether a transaction continues running work: it is fenced, moves a node or registers a process. ZooKeeper clients
+ * fence with `check`. A confined client's `create` with `parents` only looks fenced (runtime/sessions/client-root.ts).
+ */
+export function continuesWork({ ifHeld, operations }: MultiOperation): boolean {
+  return operations.some((item) => {
+    if (item.type === 'create')
+      return item.mode.startsWith('ephemeral') || (ifHeld !== undefined && item.parents !== true)
+    return item.type !== 'setData' || ifHeld !== undefined
+  })
+}
+
+function isBacklog(folder: Znode | undefined): boolean {
+  return folder !== undefined && folder.childBytes + backlog.bytesPerNode * folder.numChildren >= backlog.bytes
+}

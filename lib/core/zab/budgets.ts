@@ -1,0 +1,113 @@
+/**
+ * The members' budgets for memory and disk space. The leader compares them with the state's estimated size, and records
+ * the resulting pressure in each batch (core/tree/pressure.ts). Requires feature level 7.
+ */
+import { bytesText } from '../../base/byte-text.ts'
+import type { Zxid } from '../../base/zxid.ts'
+import type { Pressure } from '../tree/operation.ts'
+import { type Configuration, indexOf, type MemberId, type MemberRecord } from './configuration.ts'
+import { featureLevels } from './features.ts'
+
+/** The size of a state, or a limit for it, in bytes. */
+export interface StateSize {
+  readonly heap: number
+  /** All memory, including the heap. */
+  readonly memory: number
+  /** The size of a checkpoint. */
+  readonly disk: number
+}
+
+export const unlimited: number = Number.MAX_SAFE_INTEGER
+export const noBudget: StateSize = { heap: unlimited, memory: unlimited, disk: unlimited }
+
+/** The share of a budget from which long queues reject new work. */
+export const backlogShare = 0.9
+/** The heap of a job that is too large to be packed. */
+const heapPerChangeMax = 700
+
+export const memoryShareOf = (used: StateSize, budget: StateSize): number =>
+  Math.max(used.heap / budget.heap, used.memory / budget.memory)
+
+const shareOf = (used: StateSize, budget: StateSize): number =>
+  Math.max(memoryShareOf(used, budget), used.disk / budget.disk)
+
+/** Expresses the limits for the heap and for all memory as one size, for data of the current shape. */
+export const memoryBytesOf = (used: StateSize, budget: StateSize): number =>
+  Math.min(budget.memory, Math.round((budget.heap / used.heap) * used.memory))
+
+/** The parts of a member's state that the budgets read. */
+interface BudgetContext {
+  readonly self: MemberRecord
+  readonly level: number
+  readonly log: { readonly last: Zxid }
+  readonly links: ReadonlyMap<MemberId, unknown>
+  readonly options: { readonly budget?: (() => StateSize) | undefined }
+  readonly configurations: { readonly active: readonly Configuration[] }
+  readonly machine: { readonly lastZxid: Zxid; estimateSize(): StateSize }
+}
+
+export class Budgets {
+  readonly #ofPeers = new Map<MemberId, StateSize>()
+  /** The minimum of `#ofPeers`, with which most batches are admitted without visiting the members. */
+  #smallest = noBudget
+  /** The batches that are proposed but not applied. They count as growth, or a burst would pass as a whole. */
+  readonly #proposed: { readonly previous: Zxid; readonly bytes: number; readonly heap: number }[] = []
+  #proposedBytes = 0
+  #proposedHeap = 0
+
+  note({ configurations, links }: BudgetContext, from: MemberId, budget: StateSize): void {
+    const smallest = { ...noBudget }
+    for (const [id, known] of this.#ofPeers.set(from, budget)) {
+      if (!links.has(id) && !configurations.active.some((each) => indexOf(each).byId.has(id))) this.#ofPeers.delete(id)
+      else
+        for (const kind of ['heap', 'memory', 'disk'] as const) smallest[kind] = Math.min(smallest[kind], known[kind])
+    }
+    this.#smallest = smallest
+  }
+
+  /** Returns the pressure for the next batch. */
+  admit(zab: BudgetContext, bytes: number, changes: number): Pressure | undefined {
+    for (let first = this.#proposed[0]; first && first.previous < zab.machine.lastZxid; first = this.#proposed[0]) {
+      this.#proposedBytes -= first.bytes
+      this.#proposedHeap -= first.heap
+      this.#proposed.shift()
+    }
+    const pressure = zab.level < featureLevels['0.5.0'] ? undefined : this.#measure(zab)
+    if (pressure?.isFull === true) return pressure
+    const heap = Math.min(heapPerChangeMax * changes, 2 * bytes)
+    this.#proposed.push({ previous: zab.log.last, bytes, heap })
+    this.#proposedBytes += bytes
+    this.#proposedHeap += heap
+    return pressure
+  }
+
+  #measure(zab: BudgetContext): Pressure | undefined {
+    const applied = zab.machine.estimateSize()
+    const used = {
+      heap: applied.heap + this.#proposedHeap,
+      memory: applied.memory + this.#proposedHeap + this.#proposedBytes,
+      disk: applied.disk + this.#proposedBytes,
+    }
+    const own = zab.options.budget?.() ?? noBudget
+    if (Math.max(shareOf(used, own), shareOf(used, this.#smallest)) < backlogShare) return undefined
+    const budgetOf = ({ id }: MemberRecord): StateSize =>
+      id === zab.self.id ? own : (this.#ofPeers.get(id) ?? noBudget)
+    let highest = backlogShare
+    let budget: string | undefined
+    for (const { voters, observers } of zab.configurations.active) {
+      // An absent voter still counts, so that it has room when it returns. An absent observer may never return.
+      for (const member of [...voters, ...observers.filter(({ id }) => zab.links.has(id))]) {
+        const share = memoryShareOf(used, budgetOf(member))
+        if (share < highest) continue
+        highest = share
+        budget = `the memoryBudget of member ${member.name} (${bytesText(memoryBytesOf(used, budgetOf(member)))})`
+      }
+      // A full disk stops its member but not the application, so it is enough that a quorum has room.
+      const voter = voters.toSorted((a, b) => budgetOf(b).disk - budgetOf(a).disk)[Math.floor(voters.length / 2)]
+      if (voter === undefined || used.disk / budgetOf(voter).disk < highest) continue
+      highest = used.disk / budgetOf(voter).disk
+      budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data)`
+    }
+    return budget === undefined ? undefined : { isFull: highest >= 1, budget }
+  }
+}

@@ -1,0 +1,214 @@
+/** What the memory budget rejects, what keeps working, and whose budget counts. */
+import assert from 'node:assert/strict'
+import { type Coord, type CoordError, type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { type Machine, World } from '../../../lib/testing/world.ts'
+
+const MiB = 2 ** 20
+const options = { size: 3, valueEncoding: 'json', memoryBudget: 2 * MiB } as const
+const value = 'x'.repeat(20_000)
+const rejection = { code: 'COORD_QUOTA_EXCEEDED', message: /memoryBudget of member \S+ \(2 MiB\).*delete data/ }
+const usedBy = (coord: Coord<unknown>): number => coord.measurements.read().memory?.usedBytes ?? 0
+
+/** Writes until the budget rejects, and returns the number of accepted writes. */
+async function fill(
+  ensemble: { until(promise: Promise<void>): Promise<void> },
+  write: (index: number) => Promise<unknown>,
+): Promise<number> {
+  let count = 0
+  const writeAll = async (): Promise<void> => {
+    for (; count < 200; count++) await write(count)
+  }
+  await ensemble.until(assert.rejects(writeAll, rejection))
+  return count
+}
+
+const ballastOf = (coord: Coord<unknown>) => (index: number) =>
+  coord.create(`/ballast/${index}`, value, { parents: true })
+
+/** Durable members whose options may differ. */
+async function startMembers(budgets: readonly number[]) {
+  const world = new World({
+    seed: 1,
+    network: { delayMs: { min: 0, max: 0 } },
+    syncMs: 0,
+    clockDrift: 0,
+    join: { valueEncoding: 'json' },
+  })
+  const founders = budgets.map((_, index) => world.addMachine(`m${index}`, true))
+  const peers = founders.map(({ address }) => address)
+  const until = <T>(promise: Promise<T>): Promise<T> => world.until(promise, 'the call')
+  const coords = await until(
+    Promise.all(founders.map((machine, index) => world.start(machine, peers, { memoryBudget: budgets[index] }))),
+  )
+  const start = (machine: Machine, join: JoinOptions) => until(world.start(machine, peers, join))
+  return {
+    world,
+    until,
+    start,
+    coord: coords[0] as Coord<unknown>,
+    last: founders.at(-1) as Machine,
+    [Symbol.asyncDispose]: () => world.end(),
+  }
+}
+
+describe('the memory budget @slow', () => {
+  it('warns, rejects each kind of growth, and accepts it again after a delete', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    const warnings: string[] = []
+    coord.member.on('warning', (message, code) => code === 'COORD_WARN_MEMORY' && warnings.push(message))
+    await ensemble.until(Promise.all([coord.create('/value', 1), coord.keyValue('store').set('old', 1)]))
+    await fill(ensemble, ballastOf(coord))
+    assert.ok(usedBy(coord) >= 2 * MiB && usedBy(coord) < 2 * MiB + 2 * value.length)
+    assert.match(warnings.join('\n'), /^the data takes 7\d% .*\nthe data takes 9\d% .*$/)
+    const writes: (() => Promise<unknown>)[] = [
+      () => coord.create('/new'),
+      () => coord.multi([{ type: 'create', path: '/multi' }]),
+      () => coord.setData('/value', value),
+      () => coord.keyValue('store').set('new', 1),
+      () => coord.keyValue('store').set('old', value),
+      () => coord.jobs('mails').submit(1),
+      () => coord.queue('/queue').put(1),
+      () => coord.workers('/tasks').submit(1),
+      () => coord.claim('key'),
+      () => coord.rateLimit('api', { limit: 1, perMs: 1000 }).tryTake('key'),
+    ]
+    for (const write of writes) await ensemble.until(assert.rejects(write, rejection, `${write}`))
+    await ensemble.until(coord.delete('/ballast', { recursive: true }))
+    for (const write of writes) await ensemble.until(write())
+  })
+
+  it('keeps coordination and consumers working when it is used up', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    const [jobs, tasks, queue] = [coord.jobs('mails'), coord.workers('/tasks'), coord.queue('/queue')]
+    const [job, task, cancelled] = await ensemble.until(
+      Promise.all([
+        jobs.submit(1),
+        tasks.submit(1),
+        jobs.submit(2),
+        queue.put(1, { delayMs: 30_000 }),
+        coord.keyValue('store').add('n', 9),
+      ]),
+    )
+    await fill(ensemble, ballastOf(coord))
+    await ensemble.until(coord.create('/excess', value.repeat(10), { mode: 'ephemeral' }))
+    const calls: (() => Promise<unknown>)[] = [
+      async () => (await coord.openSession()).close(),
+      () => coord.namespace('/tenant').withLock('/locks/new', () => {}),
+      () => coord.semaphore('/semaphore', 1).acquire(),
+      () => coord.runOnce('migration', () => {}),
+      () => new Promise((resolve) => coord.singleton('leader', resolve)),
+      () => coord.services.register('api', { address: 'a', port: 1 }),
+      () => coord.keyValue('store').add('n'),
+      () => cancelled.cancel(),
+      () => jobs.pause().then(() => jobs.resume()),
+      () => coord.jobs('children').work(() => 1),
+      () => jobs.work((_, run) => run.step('a', () => value).then(() => run.child('b', coord.jobs('children'), 1))),
+      () => job.result(),
+      () => tasks.work(() => {}).then(() => task.finished()),
+      async () => (await queue.take()).done(),
+    ]
+    for (const call of calls) await ensemble.until(call()).catch((error) => assert.fail(`${call}: ${error}`))
+    await ensemble.until(assert.rejects(coord.create('/new'), rejection))
+  })
+
+  it('leaves room for the writes of handlers, while producers keep the backlog at its limit', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    const jobs = coord.jobs('mails')
+    let accepted = await fill(ensemble, () => jobs.submit(value))
+    let runs = 0
+    const handle = async (): Promise<void> => {
+      await coord.keyValue('sent').set(`${++runs}`, 1)
+      await coord.jobs('receipts').submit(1)
+      await ensemble.sleep(100)
+    }
+    await ensemble.until(jobs.work(handle, { attempts: 1 }))
+    for (let round = 0; round < 10; round++)
+      accepted += await ensemble.advance(100).then(() => fill(ensemble, () => jobs.submit(value)))
+    await ensemble.advance(30_000)
+    const { waiting, failed } = await ensemble.until(jobs.counts())
+    assert.deepEqual({ waiting, failed, runs }, { waiting: 0, failed: 0, runs: accepted })
+  })
+
+  it('postpones jobs and tasks whose writes are rejected, and runs the jobs behind them', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    const [jobs, tasks] = [coord.jobs('mails'), coord.workers('/tasks')]
+    const [first, second, task] = await ensemble.until(
+      Promise.all([jobs.submit('job'), jobs.submit(''), tasks.submit('task')]),
+    )
+    await fill(ensemble, ballastOf(coord))
+    const handle = (key: unknown): unknown => key !== '' && coord.claim(`${key}`)
+    await ensemble.until(
+      Promise.all([
+        jobs.work(handle, { attempts: 1, capacity: 1 }),
+        coord.workers('/tasks', { attempts: 1 }).work(handle),
+      ]),
+    )
+    assert.equal(await ensemble.until(second.result()), false)
+    await ensemble.advance(30_000)
+    await ensemble.until(coord.delete('/ballast', { recursive: true }))
+    assert.equal(await ensemble.until(first.result()), true)
+    await ensemble.until(task.finished())
+    assert.equal(await ensemble.until(coord.claim('task')), false)
+  })
+
+  it('limits a burst to the budget and one batch', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    await ensemble.until(Promise.allSettled(Array.from({ length: 600 }, (_, index) => ballastOf(coord)(index))))
+    assert.ok(usedBy(coord) > MiB && usedBy(coord) < 3.1 * MiB, `${usedBy(coord)} bytes`)
+  })
+
+  it('does not describe a hard quota as the budget', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.create('/small').then(() => coord.setQuota('/small', { hardCount: 1 })))
+    await fill(ensemble, ballastOf(coord))
+    await ensemble.until(
+      assert.rejects(coord.create('/small/a'), ({ message }: CoordError) => message.includes('exceed a quota')),
+    )
+  })
+
+  it('counts an observer only while it is connected', async () => {
+    await using members = await startMembers([Infinity])
+    const { world, coord, until, start } = members
+    const observer = await start(world.addMachine('small', false), { role: 'observer', memoryBudget: 2 * MiB })
+    await fill(members, ballastOf(coord))
+    await until(assert.rejects(coord.create('/new'), /member small /))
+    await until(observer.close())
+    await world.scheduler.advance(100)
+    await until(coord.create('/new'))
+  })
+
+  it('counts a stopped voter, which replays the same rejections with another budget', async () => {
+    await using members = await startMembers([Infinity, Infinity, 2 * MiB])
+    const { coord, until, start, last } = members
+    await fill(members, ballastOf(coord))
+    await until((last.coord as Coord<unknown>).close())
+    members.world.crash(last)
+    await until(assert.rejects(coord.create('/new'), /member m2 /))
+    const restarted = await start(last, { memoryBudget: Infinity })
+    await until(restarted.create('/new').then(() => coord.sync()))
+    assert.deepEqual(last.member?.state.history, members.world.machines[0]?.member?.state.history)
+  })
+
+  it('opens stored data that exceeds it', async () => {
+    await using members = await startMembers([2 * MiB])
+    const { until, start, last } = members
+    const count = await fill(members, ballastOf(members.coord))
+    members.world.crash(last)
+    const coord = await start(last, { memoryBudget: MiB })
+    assert.equal(await until(coord.getAllChildrenNumber('/ballast')), count)
+    await until(assert.rejects(coord.create('/new'), /\(1 MiB\)/))
+    await until(coord.delete('/ballast', { recursive: true }).then(() => coord.create('/new')))
+  })
+
+  it('rejects a value that is not a size in bytes', async () => {
+    for (const memoryBudget of [0, -1, 256, Number.NaN, '1GB', null] as number[])
+      await assert.rejects(joinEnsemble({ memoryBudget }), /memoryBudget must be at least 65536 bytes/)
+  })
+})
