@@ -5,6 +5,7 @@ services:
     environment:
       COORD_SECRET: ${COORD_SECRET:?set it to the output of "openssl rand -base64 32"}
     volumes: [data-1:/data]
+    mem_limit: 512m
     restart: unless-stopped
   orders-2:
     <<: *orders

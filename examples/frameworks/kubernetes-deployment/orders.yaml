@@ -86,6 +86,8 @@ spec:
         - name: orders
           image: registry.example/orders:1
           command: [node, server.mjs]
+          resources:
+            limits: { memory: 512Mi }
           env:
             - name: POD_IP
               valueFrom:
