@@ -253,6 +253,7 @@ export class GatewayConnection {
     if (this.#phase !== 'new') this.#frames.push(chunk)
     else if (!this.#begin(chunk)) return
     this.#readPackets()
+    if (this.#isPaused && !this.#mayReadAhead) this.#socket.pause()
     this.#weigh()
   }
 
@@ -422,7 +423,10 @@ export class GatewayConnection {
     if (id === this.#barrier) this.#barrier = undefined
     this.lastZxid = zxid
     this.#reply(outstanding, result, zxid)
-    if (this.#isPaused) this.#resume()
+    if (!this.#isPaused) return
+    // The client's pings are behind requests that the gateway is not reading yet, so progress renews the session.
+    this.#link?.touch()
+    this.#resume()
   }
 
   #onOpened(result: CallResult): void {
@@ -607,7 +611,7 @@ export class GatewayConnection {
     // not count towards the limit. Otherwise a single large reply would disconnect the client, which would reconnect
     // and repeat the request forever.
     if (length - this.#longest > bufferedBytesMax) this.end()
-    else if (length > bufferedBytesMax / 4 && this.#socket.writableNeedDrain) this.#pause()
+    else if (length > bufferedBytesMax / 4 && this.#socket.writableNeedDrain) this.#isPaused = true
     this.#weigh()
   }
 
@@ -625,6 +629,14 @@ export class GatewayConnection {
     this.#socket.pause()
   }
 
+  /**
+   * Whether to keep receiving while requests wait for the client to download earlier replies. The client's pings then
+   * still renew its session.
+   */
+  get #mayReadAhead(): boolean {
+    return this.#frames.length < this.#context.limits.frameBytesMax
+  }
+
   #resume(): void {
     const { outstandingMax, bufferedBytesMax } = this.#context.limits
     if (
@@ -634,7 +646,10 @@ export class GatewayConnection {
       this.#outstanding.size > outstandingMax / 2
     )
       return
-    if (this.#socket.writableLength > bufferedBytesMax / 4) return
+    if (this.#socket.writableLength > bufferedBytesMax / 4) {
+      if (this.#mayReadAhead) this.#socket.resume()
+      return
+    }
     this.#isPaused = false
     this.#socket.resume()
     this.#readPackets()

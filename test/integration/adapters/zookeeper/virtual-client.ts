@@ -22,8 +22,8 @@ import { open } from './zk-client.ts'
 
 /** The client end of a gateway connection. It acts as a fake socket and runs on the ensemble's clock. */
 export class VirtualClient extends EventEmitter {
-  readonly writableLength = 0
-  readonly writableNeedDrain = false
+  writableLength = 0
+  writableNeedDrain = false
   readonly remoteAddress = '127.0.0.1'
   readonly received: Buffer[] = []
   isEnded = false
