@@ -104,6 +104,8 @@ export interface Stream {
   readonly isAttached: boolean
   /** When it was lost or closed, if it was. */
   ended?: number | undefined
+  /** Why it was lost, unless another client took it over. */
+  lossReason?: string | undefined
 }
 
 /** A one-shot watch, set by a read. */

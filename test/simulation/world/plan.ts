@@ -54,6 +54,8 @@ export interface EnsemblePlan {
   /** For each observer, whether it has a disk. If there are observers, only the founders vote. */
   readonly observers?: readonly boolean[]
   readonly networkDelayMs: DelayRange
+  /** The bandwidth of every link. It is no fault: in a plan without faults, no session may be lost (G17). */
+  readonly bytesPerMs?: number
   readonly syncMs: number
   readonly clockDrift: number
   readonly sessionTimeoutMs: number

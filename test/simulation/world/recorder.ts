@@ -368,6 +368,7 @@ export class Recorder {
     if (item.kind === 'state') {
       open.state = item.state
       if (item.state === 'lost' || item.state === 'closed') open.stream.ended ??= this.next()
+      if (item.state === 'lost' && item.loss?.cause !== 'takenOver') open.stream.lossReason = item.reason
       this.note(`${open.stream.life} session ${hex(open.stream.session)} is ${item.state}: ${item.reason}`)
     } else if (item.kind === 'reply') {
       const calls = open.calls.get(item.id) ?? []

@@ -11,6 +11,7 @@ import type { Machine } from '../../../lib/testing/world.ts'
 import { World } from '../../../lib/testing/world.ts'
 import { encodeRecords, encodeSnapshotHead } from '../../../lib/wire/stored.ts'
 import { digestOfState, recordsOf, walk } from '../../unit/core/tree/state.ts'
+import { slowIsNotBroken } from './checks/g17-slow-links.ts'
 import { checkHistory } from './checks/index.ts'
 import { WorldClient } from './client.ts'
 import { Faults } from './faults.ts'
@@ -130,7 +131,11 @@ class Run {
 
   async run(): Promise<RunResult> {
     const { scheduler } = this.world
-    const { faults, chaosMs } = this.#plan
+    const { faults, chaosMs, ensemble } = this.#plan
+    const { bytesPerMs } = ensemble
+    if (bytesPerMs !== undefined)
+      for (const from of this.#machines)
+        for (const to of this.#machines) this.world.network.narrow(from.name, to.name, bytesPerMs)
     for (const machine of this.#machines) this.#faults.start(machine)
     this.#faults.schedule(faults)
     for (const one of [...this.#clients, ...this.#holders, ...this.#watchers, ...this.#recipes]) one.start()
@@ -144,6 +149,7 @@ class Run {
     for (const watcher of this.#watchers) watcher.end()
     await this.#takeFinals()
     checkHistory(this.#history, !this.#decides)
+    if (bytesPerMs !== undefined && faults.length === 0) slowIsNotBroken(this.#history)
     const { calls, entries, fencedWrites } = this.#history
     const { traceHash } = this.recorder
     return {

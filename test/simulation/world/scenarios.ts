@@ -94,6 +94,65 @@ const slowPeer: Scenario = (seed) => {
   return { ...plan, clients }
 }
 
+/** Clients that together write for at least two session timeouts, with values that each cross a link within a second. */
+function burstingClients(random: Random, machines: number, bytesPerMs: number): ClientPlan[] {
+  const count = random.between(1, 3)
+  return Array.from({ length: count }, (_, index) => {
+    const valueBytes = bytesPerMs * random.pick([50, 200, 800])
+    const at = random.between(6_000, 12_000)
+    const path = `/burst-${index}`
+    const length = Math.ceil((25_000 * bytesPerMs) / valueBytes / count)
+    const operations = Array.from(
+      { length },
+      (): Operation => (random.chance(0.05) ? { at, do: 'sync' } : { at, do: 'setData', path, version: 'any' }),
+    )
+    operations.unshift({ at, do: 'create', path, mode: 'persistent', parents: false })
+    return { machine: random.between(0, machines - 1), sessionTimeoutMs: null, valueBytes, operations }
+  })
+}
+
+/** Bursts of large values over slow but healthy links, with the default timeouts. */
+const bursts: Scenario = (seed) => {
+  const random = new Random(seed, 'bursts')
+  const machines = random.pick([3, 5])
+  const bytesPerMs = random.pick([250, 400])
+  const ensemble: Plan['ensemble'] = {
+    durable: Array.from({ length: machines }, () => true),
+    networkDelayMs: { min: 1, max: random.pick([2, 20, 80]) },
+    bytesPerMs,
+    syncMs: random.pick([0, 10, 100]),
+    clockDrift: 0,
+    sessionTimeoutMs: 10_000,
+    requestTimeoutMs: 10_000,
+    tight: {},
+  }
+  const others = planOf(seed).clients.map((client) => ({
+    machine: client.machine % machines,
+    sessionTimeoutMs: client.sessionTimeoutMs === null ? null : 10_000,
+    // A takeover fails the calls of the previous owner.
+    operations: client.operations.filter((operation) => operation.do !== 'move'),
+  }))
+  const clients = [...others, ...burstingClients(random, machines, bytesPerMs)]
+  const holders = ensemble.durable.map(
+    (_, machine): HolderPlan => ({ machine, how: 'election', turns: [{ at: 4_000, forMs: 0 }] }),
+  )
+  return { seed, ensemble, chaosMs, faults: [], clients, holders }
+}
+
+/** The seed's own faults and tight limits, while send windows are full. */
+const burstsWithFaults: Scenario = (seed) => {
+  const plan = planOf(seed)
+  const bytesPerMs = 250
+  const { frameBytesMax: _, ...tight } = plan.ensemble.tight
+  const bursting = burstingClients(new Random(seed, 'bursts'), plan.ensemble.durable.length, bytesPerMs)
+  return {
+    ...plan,
+    ensemble: { ...plan.ensemble, bytesPerMs, tight },
+    clients: [...plan.clients, ...bursting],
+    recipes: [],
+  }
+}
+
 /** A recipe workload under faults that often leave a write's outcome unknown. With `crashes`, sessions also end. */
 function recipeOf(name: string, stream: string, crashes: boolean): Scenario {
   return (seed) => {
@@ -332,6 +391,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   forgetfulVoter,
   hostileNetwork,
   slowPeer,
+  bursts,
+  burstsWithFaults,
   lines,
   rollOuts,
   balancing,

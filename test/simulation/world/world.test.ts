@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Plan } from './plan.ts'
 import { type Failure, type RunResult, runPlan } from './run-plan.ts'
+import { scenarios } from './scenarios.ts'
 import { shrink } from './shrink.ts'
 import { planOf } from './swarm.ts'
 import { timelineOf } from './timeline.ts'
@@ -25,6 +26,14 @@ describe('deterministic simulation of the whole library', () => {
       assertPassed(plan, await runPlan(plan))
     })
   }
+
+  it('loses no session to a burst, unless the links are too slow for one value (negative control)', async () => {
+    const { bursts = assert.fail() } = scenarios
+    const plan = bursts(1)
+    assertPassed(plan, await runPlan(plan))
+    const result = await runPlan({ ...plan, ensemble: { ...plan.ensemble, bytesPerMs: 2 } })
+    assert.equal('violation' in result && result.violation.check, 'G17')
+  })
 
   for (const file of readdirSync(regressions)) {
     it(`passes the saved regression case ${file}`, async () => {
