@@ -26,7 +26,9 @@ export function throwIfError(result: CallResult, strip: (path: string) => string
   const path = found ?? (all.length === 1 ? all[0] : undefined)
   if (budget !== undefined) throw withDeeperStack(() => budgetError(budget, { path, index, results }))
   const reason = 'reason' in result ? result.reason : (hintFor(result.code, path, operation, index) ?? listOf(all))
-  const message = reason === undefined ? undefined : `${errorCodes[result.code].text}: ${reason}`
+  // This code also reports a timeout or a lost session while there is a quorum. The reason names the cause.
+  const text = result.code === 'COORD_NO_QUORUM' ? 'the request was not served' : errorCodes[result.code].text
+  const message = reason === undefined ? undefined : `${text}: ${reason}`
   throw withDeeperStack(() => new CoordError(result.code, message, { path, index, results }))
 }
 

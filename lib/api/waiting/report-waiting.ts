@@ -50,6 +50,8 @@ interface Served {
   /** Receives the reason for an outage. Without a listener, outages are logged as process warnings. */
   readonly listener?: ((reason: string) => void) | undefined
   readonly onState: (listener: (next: SessionState) => void) => unknown
+  /** Whether the outage has another cause than the missing service. The warning then names only the session. */
+  readonly hasOtherCause?: (() => boolean) | undefined
 }
 
 /**
@@ -58,7 +60,7 @@ interface Served {
  * warning is logged during the outage and another on recovery.
  */
 export function reportOutages(
-  { clock, listener, onState }: Served,
+  { clock, listener, onState, hasOtherCause }: Served,
   { by, whom }: Service,
   describe: () => string,
 ): void {
@@ -67,10 +69,11 @@ export function reportOutages(
     const seconds = (): string => `${Math.round((clock.now() - beganAt) / 1000)} s`
     let isLogged = false
     const log: WaitListener = (reason) => {
+      const missing = hasOtherCause?.() === true ? 'usable session' : by
       if (!isLogged)
         emitWarning(
           'COORD_WARN_NO_QUORUM',
-          `this ${whom} has had no ${by} for ${seconds()}, so its calls are failing: ${reason}`,
+          `this ${whom} has had no ${missing} for ${seconds()}, so its calls are failing: ${reason}`,
         )
       isLogged = true
     }

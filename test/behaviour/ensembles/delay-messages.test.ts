@@ -1,0 +1,58 @@
+/** Errors and warnings say "no quorum" only if there is none. */
+import assert from 'node:assert/strict'
+import type { Coord } from '../../../lib/index.ts'
+import { logOutages } from '../../../lib/join/log-outages.ts'
+import { FirstContact } from '../../../lib/remote/client/first-contact.ts'
+import { capturedWarnings } from '../../support/system-faults.ts'
+import { Fleet } from '../../unit/remote/fleet.ts'
+
+const blamesSlowness = /^(?!.*no quorum).*slow/
+
+function hangDisks(fleet: Fleet): void {
+  for (const { disk } of fleet.machines) disk.syncMs = (): number => 60_000
+}
+
+describe('the cause in a message about a delay', () => {
+  it('is a slow link or disk if a read times out although there is a quorum', async () => {
+    await using fleet = await Fleet.start({ durable: true })
+    const coord = fleet.machine.coord as Coord
+    hangDisks(fleet)
+    coord.create('/a').catch(() => {})
+    await assert.rejects(fleet.until(coord.exists('/a')), { code: 'COORD_NO_QUORUM', message: blamesSlowness })
+  })
+
+  it('is the quorum if there is none', async () => {
+    await using fleet = await Fleet.start({ join: { requestTimeoutMs: 2_000 } })
+    fleet.separate(fleet.machine)
+    await fleet.advance(3_000)
+    await assert.rejects(fleet.until((fleet.machine.coord as Coord).create('/a')), /this member has no quorum/)
+  })
+
+  it('is the connection if an upload outlasts the lease', async () => {
+    await using fleet = await Fleet.start({ members: 1 })
+    const { client, process } = fleet.connect()
+    await fleet.until(client.sync())
+    fleet.world.network.narrow(process.name, fleet.machine.name, 10)
+    await fleet.advance(5_500)
+    await assert.rejects(fleet.until(client.create('/a', new Uint8Array(500_000))), blamesSlowness)
+  })
+
+  it('is the session if its replacement waits although there is a quorum', async () => {
+    await using fleet = await Fleet.start({ durable: true })
+    using warnings = capturedWarnings()
+    logOutages(fleet.machine.coord as Coord)
+    hangDisks(fleet)
+    fleet.machine.member?.sessions.loseAll('a test')
+    await fleet.advance(6_000)
+    assert.match(warnings.messages.find((text) => text.startsWith('this process has had')) ?? '', blamesSlowness)
+  })
+
+  it('follows the handshake while a client opens its first session', () => {
+    const contact = new FirstContact('no answer')
+    const { greeted } = contact.through(() => assert.fail())
+    greeted?.(undefined, '', true)
+    assert.match(contact.reason, blamesSlowness)
+    greeted?.(undefined, '', false)
+    assert.equal(contact.reason, 'the member has no quorum')
+  })
+})
