@@ -90,8 +90,8 @@ export class SessionWatches {
   }
 
   /**
-   * Removes one listener, or all listeners of a path, and then removes the member's watches that have no listener left.
-   * Rejects with `COORD_NO_WATCHER` if no listener matches.
+   * Removes one listener, or all of the application's listeners on a path, and then the member's watches that have no
+   * listener left. Rejects with `COORD_NO_WATCHER` if no listener matches.
    */
   async remove(
     path: string,

@@ -21,6 +21,9 @@ type ListenersOfPath = Map<WatchKind, Set<WatchListener>>
  */
 type Paths = string | Set<string>
 
+/** The listeners that recipes have registered. The application cannot remove them. */
+export const recipeListeners: WeakSet<WatchListener> = new WeakSet()
+
 export class WatchListeners {
   readonly #byPath = new Map<string, ListenersOfPath>()
   /** The paths that each listener watches. */
@@ -70,8 +73,8 @@ export class WatchListeners {
   }
 
   /**
-   * Removes one listener, or all listeners if none is given. Returns whether any matched, and the kinds of watch that
-   * now have no listener.
+   * Removes one listener, or all of the application's listeners if none is given. Returns whether any matched, and the
+   * kinds of watch that now have no listener.
    */
   remove(
     path: string,
@@ -80,14 +83,14 @@ export class WatchListeners {
   ): { readonly found: boolean; readonly unwatchedKinds: readonly WatchKind[] } {
     const listeners = this.#byPath.get(path)
     if (listeners === undefined) return { found: false, unwatchedKinds: [] }
-    const concerned = listener === undefined ? listenersAt(listeners, kinds) : [listener]
+    const concerned = listener === undefined ? applicationListenersAt(listeners, kinds) : [listener]
     let found = false
     const emptied: WatchKind[] = []
     for (const kind of kinds) {
       const ofKind = listeners.get(kind)
-      if (ofKind === undefined || (listener !== undefined && !ofKind.delete(listener))) continue
-      found = true
-      if (listener !== undefined && ofKind.size > 0) continue
+      if (ofKind === undefined) continue
+      for (const removed of concerned) found = ofKind.delete(removed) || found
+      if (ofKind.size > 0) continue
       listeners.delete(kind)
       if (kind === 'persistent-recursive') this.#recursive.delete(path)
       emptied.push(kind)
@@ -156,6 +159,6 @@ function join(listeners: ListenersOfPath, previousKind: WatchKind, latest: Set<W
   listeners.delete(previousKind)
 }
 
-function listenersAt(listeners: ListenersOfPath, kinds: readonly WatchKind[]): readonly WatchListener[] {
-  return kinds.flatMap((kind) => [...(listeners.get(kind) ?? [])])
+function applicationListenersAt(listeners: ListenersOfPath, kinds: readonly WatchKind[]): readonly WatchListener[] {
+  return kinds.flatMap((kind) => [...(listeners.get(kind) ?? [])]).filter((listener) => !recipeListeners.has(listener))
 }
