@@ -13,6 +13,9 @@ import { checkOptions, namesOf, requireCount, requireMs, requirePath, textOf } f
 import type { RecipeAcl } from '../../lib/api/options/recipe-acl.ts'
 import type { Client } from '../../lib/coord/client.ts'
 import { below } from '../../lib/recipes/common/paths.ts'
+import { contextAt } from '../../lib/recipes/common/shared-ancestors.ts'
+import { targetOf } from '../../lib/recipes/common/target.ts'
+import { group } from '../../lib/recipes/groups/group.ts'
 import { Cluster } from './cluster.ts'
 import { NamespaceAdapter } from './namespace-adapter.ts'
 
@@ -94,7 +97,7 @@ export function createAdapter(client: Client, options: SocketIoAdapterOptions = 
   const settings = {
     context: client.recipeContext(),
     topic: binary.topic(path),
-    group: binary.group(below(path, 'servers')),
+    group: group(targetOf(contextAt(binary.recipeContext(), path)), below(path, 'servers')),
     batchMs,
     bufferBytes,
     historyBytes,

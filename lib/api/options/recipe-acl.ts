@@ -10,6 +10,12 @@ export interface RecipeAcl {
   readonly acl?: readonly AclEntry[] | undefined
 }
 
+/** A namespace that has a `recipeAcl`. Recipes open no node at or below its root further than that ACL. */
+export interface ProtectedNamespace {
+  readonly root: string
+  readonly acl: readonly AclEntry[]
+}
+
 /** Returns a recipe's options without `acl`. The ACL is passed separately, in the `RecipeContext`. */
 export function withoutAcl<O extends RecipeAcl | undefined>(options: O): O {
   // Pass invalid options through unchanged. The recipe validates them, so the error message will include the recipe's

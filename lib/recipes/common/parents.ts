@@ -5,8 +5,9 @@
 import type { CreateOptions, WatchListener } from '../../api/options/call-options.ts'
 import type { MultiReadResult } from '../../api/results.ts'
 import { CoordError } from '../../base/errors.ts'
-import { hasCode, ignoring, type NodeContent, type RecipeContext, type RecipeSession, type Stat } from './context.ts'
+import { hasCode, ignoring, type NodeContent, type RecipeSession, type Stat } from './context.ts'
 import { below, nameOf, parentOf } from './paths.ts'
+import { type AncestorContext, ancestorAcls, isAboveRecipe } from './shared-ancestors.ts'
 import { untilAborted } from './waiting.ts'
 
 type Created = { readonly path: string; readonly stat: Stat }
@@ -29,7 +30,7 @@ let callCount = 0
  * between two of them.
  */
 export async function createIn(
-  context: Pick<RecipeContext, 'root'>,
+  context: AncestorContext,
   session: RecipeSession,
   parent: string,
   name: string,
@@ -43,6 +44,11 @@ export async function createIn(
   const createWithParents = async (): Promise<Created> =>
     (await tryWithParents(context, session, path, parent, data, options)) ?? createUnordered()
   const createUnordered = async (): Promise<Created> => (await create()) ?? createWithParents()
+  if (isAboveRecipe(context, path))
+    return (
+      (await tryWithParents(context, session, path, parent, data, options)) ??
+      createIn(context, session, parent, name, data, options)
+    )
   if (options.mode?.includes('sequential') !== true) return createUnordered()
 
   const created = waitingCreates.get(session)?.has(parent) === true ? undefined : await create()
@@ -65,24 +71,42 @@ export async function createIn(
   }
 }
 
+/** Creates a persistent node with persistent ancestors, like the `parents` option of `create`. */
+export async function createPersistent(
+  context: AncestorContext,
+  session: RecipeSession,
+  path: string,
+  data: Uint8Array | undefined,
+  signal: AbortSignal | undefined,
+): Promise<Created> {
+  if (session.acl === undefined) return session.createWithStat(path, data, { parents: true, signal })
+  const created = await tryWithParents(context, session, path, parentOf(path), data, { signal }, path.length)
+  return created ?? createPersistent(context, session, path, data, signal)
+}
+
 /** Resolves with undefined if another process has concurrently created or deleted an ancestor. */
 async function tryWithParents(
-  context: Pick<RecipeContext, 'root'>,
+  context: AncestorContext,
   session: RecipeSession,
   path: string,
   parent: string,
   data: Uint8Array | undefined,
   { signal, ...kind }: Omit<CreateOptions, 'parents'>,
+  persistentLength: number = context.root.length,
 ): Promise<Created | undefined> {
-  const creations = (await missingParents(session, parent, signal)).map((missing) => {
-    const mode = missing.length > context.root.length ? 'container' : 'persistent'
-    return { type: 'create', path: missing, mode } as const
-  })
+  const missing = await missingParents(session, parent, signal)
   try {
-    const all = await session.multi([...creations, { type: 'create', path, data, ...kind }], { signal })
+    const acls = session.acl === undefined ? [] : await ancestorAcls(context, session, [...missing, path], signal)
+    const creations = missing.map((ancestor, index) => {
+      const mode = ancestor.length > persistentLength ? 'container' : 'persistent'
+      return { type: 'create', path: ancestor, mode, acl: acls[index] } as const
+    })
+    const all = await session.multi([...creations, { type: 'create', path, data, acl: acls.at(-1), ...kind }], {
+      signal,
+    })
     return all.at(-1) as Created
   } catch (error) {
-    const isParentError = error instanceof CoordError && error.index !== creations.length
+    const isParentError = error instanceof CoordError && error.index !== missing.length
     if ((isParentError && hasCode(error, 'COORD_NODE_EXISTS')) || hasCode(error, 'COORD_NO_NODE')) return undefined
     throw error
   }
@@ -110,7 +134,7 @@ async function missingParents(
 
 /** Creates a parent node and its missing ancestors as containers. Does nothing if it already exists. */
 export async function ensureParent(
-  context: Pick<RecipeContext, 'root'>,
+  context: AncestorContext,
   session: RecipeSession,
   parent: string,
   signal?: AbortSignal,

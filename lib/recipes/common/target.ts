@@ -41,3 +41,8 @@ export function contextOf<V = unknown>(
   contexts.set(target, context as RecipeContext)
   return context
 }
+
+/** Returns a target on which every recipe uses `context`, for the recipes that another recipe is built from. */
+export function targetOf<V>(context: RecipeContext<V>): RecipeTarget<V> {
+  return { recipeContext: () => context } as unknown as RecipeTarget<V>
+}

@@ -32,7 +32,7 @@ import {
   retryAcrossSessions,
   toJson,
 } from '../common/context.ts'
-import { listChildren } from '../common/parents.ts'
+import { createPersistent, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import { rewrite } from '../common/rewrite.ts'
 import { revisionIn, revisionRecord, type StoredRevision } from './past-revisions.ts'
@@ -252,7 +252,7 @@ export class Revisions {
   async #ensureHistory(session: RecipeSession, signal: AbortSignal | undefined): Promise<void> {
     const path = this.#history
     if ((await session.exists(path, { signal })) !== undefined) return
-    await session.create(path, undefined, { parents: true, signal }).catch(ignoring('COORD_NODE_EXISTS'))
+    await createPersistent(this.#context, session, path, undefined, signal).catch(ignoring('COORD_NODE_EXISTS'))
   }
 
   /**

@@ -17,6 +17,7 @@ import {
   runQueued,
   toJson,
 } from '../common/context.ts'
+import { createPersistent } from '../common/parents.ts'
 import { absolutePath } from '../common/paths.ts'
 import { replaceData } from '../common/rewrite.ts'
 import { Shared } from '../common/shared.ts'
@@ -124,7 +125,7 @@ export class Counter {
     const path = this.#path
     const data = toJson(value)
     if (at !== undefined) return (await replaceData(session, path, at, data, signal)) !== undefined
-    const created = session.create(path, data, { parents: true, signal })
+    const created = createPersistent(this.#context, session, path, data, signal)
     return (await created.catch(ignoring('COORD_NODE_EXISTS', 'COORD_NO_NODE'))) !== undefined
   }
 }

@@ -9,6 +9,7 @@ import { ignoring, openSession } from '../common/context.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { createIn } from '../common/parents.ts'
 import { absolutePath, encodedName } from '../common/paths.ts'
+import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 
 /** How long a claimed key stays claimed by default: one day. */
@@ -41,7 +42,7 @@ export async function claim(
   key: string,
   options: ClaimOptions & RecipeAcl = {},
 ): Promise<boolean> {
-  const context = contextOf(target, options)
+  const context = contextAt(contextOf(target, options), '/claims/*')
   const name = encodedName('the key of a claim', key)
   checkOptions('claim', options, claimOptions)
   const { keptMs, signal } = options

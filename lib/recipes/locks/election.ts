@@ -31,6 +31,7 @@ import {
 } from '../common/context.ts'
 import { ownedBy, ownerIn } from '../common/holder-data.ts'
 import { absolutePath, below, nodeName } from '../common/paths.ts'
+import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { exclusive, isContender, type WaiterKind } from './contenders.ts'
@@ -300,7 +301,7 @@ export function singleton(
   run: (term: Held) => unknown,
   options?: RecipeAcl,
 ): Singleton {
-  const context = contextOf(target, options, 'singleton')
+  const context = contextAt(contextOf(target, options, 'singleton'), '/singleton/*')
   const path = `/singleton/${nodeName('the name', name)}`
   if (typeof run !== 'function')
     throw new TypeError(`singleton(name, fn) expects a function as its second argument, not ${textOf(run)}`)

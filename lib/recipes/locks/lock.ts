@@ -15,6 +15,7 @@ import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { follow, withDeadline } from '../../api/waiting/waiting.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
+import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 import { exclusive, shared, type WaiterKind } from './contenders.ts'
 import { confirmAcquired, Lock } from './held.ts'
@@ -50,7 +51,7 @@ export async function lock(
   path: string,
   options: LockOptions & RecipeAcl = {},
 ): Promise<Lock> {
-  const context = contextOf(target, options)
+  const context = contextAt(contextOf(target, options), path)
   const parent = absolutePath(context, path)
   checkLockOptions('lock', options)
   const { timeoutMs, shared, signal: callerSignal, acl } = options
@@ -74,7 +75,7 @@ export async function tryLock(
   path: string,
   options: Omit<LockOptions, 'timeoutMs'> & RecipeAcl = {},
 ): Promise<Lock | undefined> {
-  const context = contextOf(target, options)
+  const context = contextAt(contextOf(target, options), path)
   const parent = absolutePath(context, path)
   checkLockOptions('tryLock', options, tryOptions)
   const { signal } = options

@@ -18,7 +18,8 @@ import {
 } from '../common/context.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { absolutePath, encodedName } from '../common/paths.ts'
-import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
+import { contextAt } from '../common/shared-ancestors.ts'
+import { type AnyRecipeTarget, contextOf, targetOf } from '../common/target.ts'
 import { type Lock, lostError } from './held.ts'
 import { withLock } from './lock.ts'
 
@@ -44,12 +45,12 @@ export async function runOnce(
   run: (lock: Lock) => unknown,
   options: RunOnceOptions & RecipeAcl = {},
 ): Promise<boolean> {
-  const context = contextOf(target, options)
+  const context = contextAt(contextOf(target, options), '/once/*')
   const parent = `/once/${encodedName('the key of runOnce', key)}`
   if (typeof run !== 'function')
     throw new TypeError(`runOnce(key, fn) expects a function as its second argument, not ${textOf(run)}`)
   checkOptions('runOnce', options, runOnceOptions)
-  const { keptMs, signal, acl } = options
+  const { keptMs, signal } = options
   requireKeptMs('keptMs', keptMs)
   const done = absolutePath(context, `${parent}/done`)
   // Fast path. A stale read is harmless, because the check is repeated under the lock.
@@ -64,7 +65,7 @@ export async function runOnce(
     lock.assertHeld()
     return noteDone(context, done, lock, keptMs)
   }
-  return withLock(target, `${parent}/lock`, runHere, { signal, acl })
+  return withLock(targetOf(context), `${parent}/lock`, runHere, { signal })
 }
 
 /**

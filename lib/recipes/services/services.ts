@@ -17,6 +17,7 @@ import {
 import { type ProcessRecord, processOf } from '../common/holder-data.ts'
 import { absolutePath, below, nodeName } from '../common/paths.ts'
 import { PersistentEphemeral } from '../common/persistent-ephemeral.ts'
+import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 import {
   checkDescription,
@@ -51,7 +52,7 @@ export interface Services {
 
 /** Returns the service registry. Equivalent to `client.services`. */
 export function services(target: AnyRecipeTarget): Services {
-  const context = contextOf(target)
+  const context = contextAt(contextOf(target), '/services/*')
   const pathOf = (name: string): string => absolutePath(context, `/services/${nodeName('name', name)}`)
   return {
     register: (name, instance, options = {}) =>

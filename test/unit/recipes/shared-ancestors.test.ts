@@ -1,0 +1,117 @@
+/** The ACL of one recipe protects its own nodes, and does not lock other identities out of the nodes above them. */
+import assert from 'node:assert/strict'
+import { type Client, CREATOR_ALL_ACL, digestId, READ_ACL, type RecipeAcl } from 'embedded-coord'
+import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
+import { codeOf } from '../../support/outcomes.ts'
+
+const acl = CREATOR_ALL_ACL
+
+const recipes: Record<string, (client: Client, name: string, options?: RecipeAcl) => Promise<unknown>> = {
+  lock: (client, name, options) => client.withLock(`/a/b/${name}`, () => {}, options),
+  tryLock: (client, name, options) => client.tryLock(`/a/${name}`, options),
+  semaphore: (client, name, options) => client.semaphore(`/a/${name}`, 2, options).acquire(),
+  elect: (client, name, options) => new Promise((onElected) => client.elect(`/a/${name}`, { onElected, ...options })),
+  singleton: (client, name, options) => new Promise((resolve) => client.singleton(name, resolve, options)),
+  schedule: (client, name, options) => new Promise((resolve) => client.schedule(name, '* * * * * *', resolve, options)),
+  claim: (client, name, options) => client.claim(name, options),
+  runOnce: (client, name, options) => client.runOnce(name, () => {}, options),
+  rateLimit: (client, name, options) => client.rateLimit(name, { limit: 5, perMs: 1000, ...options }).take('key'),
+  keyValue: async (client, name, options) => {
+    await client.keyValue(name, options).set('key', 1)
+    await client.keyValue(name, options).delete('key')
+  },
+  topic: (client, name, options) => client.topic(`/a/b/${name}`, options).publish(1),
+  queue: async (client, name, options) => {
+    await client.queue(`/a/${name}`, options).put(1)
+    await (await client.queue(`/a/${name}`, options).take()).done()
+  },
+  priorityQueue: (client, name, options) => client.priorityQueue(`/a/${name}`, options).put(1, { priority: 1 }),
+  synchronousQueue: (client, name, options) => {
+    const queue = client.synchronousQueue(`/a/${name}`, options)
+    return Promise.all([queue.put(1), queue.take()])
+  },
+  barrier: (client, name, options) => client.barrier(`/a/${name}`, options).set(),
+  doubleBarrier: (client, name, options) => client.doubleBarrier(`/a/${name}`, 1, options).enter(),
+  counter: (client, name, options) => client.counter(`/a/${name}`, options).add(),
+  cache: async (client, name, options) => (await client.cache(`/a/${name}`, options)).set(1),
+  treeCache: async (client, name, options) => (await client.treeCache(`/a/${name}`, options)).publish({ key: 1 }),
+  names: async (client, name, options) => {
+    await client.names(`/a/${name}`, options).bind('one', 'other')
+    await client.names(`/a/${name}`, options).ids().next()
+  },
+  group: (client, name, options) => client.group(`/a/${name}`, options).join('ann'),
+  workers: (client, name, options) => client.workers(`/a/${name}`, options).submit(1),
+  jobs: async (client, name, options) => {
+    await client.jobs(name, options).work(() => 1)
+    await (await client.jobs(name, options).submit(1)).result()
+  },
+  services: (client, name, options) =>
+    client.namespace('/', { recipeAcl: options?.acl }).services.register(name, { address: 'localhost', port: 1 }),
+}
+
+async function pathsBelow(client: Client, path: string): Promise<string[]> {
+  const children = (await client.getChildren(path || '/')).children.filter((name) => name !== 'zookeeper')
+  const below = await Promise.all(children.map((name) => pathsBelow(client, `${path}/${name}`)))
+  return [...children.map((name) => `${path}/${name}`), ...below.flat()]
+}
+
+/** Lists the nodes whose ACL has an entry for everyone, and checks that this entry only permits creating children. */
+async function sharedPaths(owner: Client, path = ''): Promise<string[]> {
+  const shared: string[] = []
+  for (const at of await pathsBelow(owner, path)) {
+    const entries = (await owner.getAcl(at)).acl.filter(({ scheme }) => scheme === 'world')
+    if (entries.length === 0) continue
+    assert.deepEqual(entries, [{ scheme: 'world', id: 'anyone', permissions: 'c' }], at)
+    shared.push(at)
+  }
+  return shared
+}
+
+function test(title: string, run: (payroll: Client, shop: Client) => Promise<void>): void {
+  it(title, async () => {
+    await using ensemble = await createTestEnsemble({ size: 2, durable: true, valueEncoding: 'json' })
+    const [payroll, shop] = ensemble.coords
+    await ensemble.until(Promise.all([payroll.addAuth('digest', 'payroll:1'), shop.addAuth('digest', 'shop:2')]))
+    await ensemble.until(run(payroll, shop))
+  })
+}
+
+describe('the ancestors of a recipe with an ACL', () => {
+  for (const [recipe, use] of Object.entries(recipes))
+    test(`admit another identity's ${recipe}, and grant it nothing else`, async (payroll, shop) => {
+      await use(payroll, 'salaries', { acl })
+      for (const path of await sharedPaths(payroll)) assert.doesNotMatch(path, /salaries/)
+      await use(shop, 'mails')
+      await use(shop, 'orders', { acl })
+    })
+
+  for (const recipe of ['lock', 'topic', 'counter']) {
+    const use = recipes[recipe] ?? assert.fail()
+
+    test(`are shared only above a namespace that has a recipeAcl (${recipe})`, async (payroll, shop) => {
+      await use(payroll.namespace('/apps/payroll', { recipeAcl: acl }).namespace('/eu'), 'salaries')
+      assert.deepEqual(await sharedPaths(payroll), ['/apps'])
+      await use(shop.namespace('/apps/shop', { recipeAcl: acl }), 'mails')
+    })
+
+    test(`are not shared below a node that restricts creating (${recipe})`, async (payroll) => {
+      await payroll.create('/private', undefined, { acl: [...acl, ...READ_ACL] })
+      await use(payroll.namespace('/private'), 'salaries', { acl })
+      assert.deepEqual(await sharedPaths(payroll, '/private'), [])
+    })
+
+    test(`are shared below another identity's shared node (${recipe})`, async (payroll, shop) => {
+      await payroll.namespace('/app').claim('salaries', { acl })
+      await use(shop.namespace('/app'), 'orders', { acl })
+      await use(payroll.namespace('/app'), 'salaries', { acl })
+    })
+  }
+
+  test('are shared with the identities of the recipeAcl of their namespace', async (payroll, shop) => {
+    const recipeAcl = [...acl, { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cdrwa' }]
+    await payroll.namespace('/app', { recipeAcl }).lock('/locks/salaries', { acl })
+    assert.deepEqual(await sharedPaths(payroll), [])
+    await shop.lock('/app/locks/mails')
+    assert.equal(await codeOf(shop.tryLock('/app/locks/salaries')), 'COORD_NO_AUTH')
+  })
+})
