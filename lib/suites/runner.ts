@@ -9,6 +9,33 @@ import assert from 'node:assert/strict'
 /** A function that registers one test, such as Mocha's `it` or `test` from `node:test`. */
 export type TestFunction = (name: string, run: () => Promise<void>) => unknown
 
+class Unchecked extends Error {}
+
+/** Ends a test whose requirement cannot be checked with this fixture or adapter. */
+export function skip(reason: string): never {
+  throw new Unchecked(reason)
+}
+
+type TestContext = { skip?: (reason: string) => void } | undefined
+
+/**
+ * Registers a test that may call {@link skip}. Mocha passes its context as `this`, and `node:test` and Vitest as an
+ * argument. Jest cannot skip a running test, so the reason is printed instead.
+ */
+export function skippable(test: TestFunction, name: string, run: () => Promise<void>): unknown {
+  // Mocha and Jest would take a declared parameter for a `done` callback.
+  return test(name, async function (this: TestContext, ...args: TestContext[]) {
+    try {
+      await run()
+    } catch (error) {
+      if (!(error instanceof Unchecked)) throw error
+      const context = [args[0], this].find((candidate) => typeof candidate?.skip === 'function')
+      if (context === undefined) process.stderr.write(`skipped: ${name}: ${error.message}\n`)
+      else context.skip?.(error.message)
+    }
+  })
+}
+
 const patienceMs = 5_000
 
 /** Polls until `condition` holds. On timeout, fails with `description` in the message. */

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { MemoryLevel } from 'memory-level'
 import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import type { Storage, StorageChange, StoredState } from '../../../lib/ports/index.ts'
@@ -61,6 +62,47 @@ const mutants: [what: string, killer: string, mutate: (sound: Storage) => Partia
       })),
   ],
   [
+    'a commit without a transaction',
+    'after a failed commit, open succeeds and returns the whole change or none of it',
+    (sound) => ({
+      async commit({ append, ...rest }) {
+        await sound.commit(rest)
+        await sound.commit({ append })
+      },
+    }),
+  ],
+  [
+    'an open() that works only once',
+    'after a failed commit, open succeeds and returns the whole change or none of it',
+    (sound) => {
+      let opens = 0
+      return { open: () => (opens++ === 0 ? sound.open() : Promise.reject(new Error('already open'))) }
+    },
+  ],
+  [
+    'a purge that converts its zxid to a number',
+    'zxids above 2^53 are exact in records, truncations, purges and checkpoints',
+    (sound) =>
+      changed(sound, (change) => ({
+        ...change,
+        purgeThrough: change.purgeThrough && BigInt(Number(change.purgeThrough)),
+      })),
+  ],
+  [
+    'a checkpoint whose zxid is stored as a number',
+    'zxids above 2^53 are exact in records, truncations, purges and checkpoints',
+    (sound) =>
+      changedState(sound, ({ checkpoint, ...state }) => ({
+        ...state,
+        checkpoint: checkpoint && { ...checkpoint, zxid: BigInt(Number(checkpoint.zxid)) },
+      })),
+  ],
+  [
+    'a store without a lock',
+    'a store that is in use rejects open with COORD_STORE_LOCKED (needs fixture.rival)',
+    () => ({}),
+  ],
+  [
     'a close() that does not wait for pending commits',
     'close waits for a commit in progress',
     () => ({ close: async () => {} }),
@@ -77,7 +119,8 @@ describe('the conformance suite for storage adapters detects', () => {
     it(what, async () => {
       const factory = (): StorageFixture => {
         const db = new MemoryLevel()
-        return { storage: () => mutant(levelStorage(db, { durable: true }), mutate) }
+        const storage = (): Storage => mutant(levelStorage(db, { durable: true }), mutate)
+        return { storage, rival: storage }
       }
       await expectKilled((test) => storageSuite({ test, factory }), killer)
     })
@@ -93,7 +136,10 @@ describe('the conformance suite for storage adapters detects', () => {
         },
       }
     }
-    await expectKilled((test) => storageSuite({ test, factory }), 'a crash loses nothing that was committed')
+    await expectKilled(
+      (test) => storageSuite({ test, factory }),
+      'a crash loses nothing that was committed (needs fixture.crash)',
+    )
   })
 
   it('an adapter that returns the same buffers on every open', async () => {
@@ -113,6 +159,24 @@ describe('the conformance suite for storage adapters detects', () => {
     }
     await expectKilled((test) => storageSuite({ test, factory }), 'modifying returned bytes does not change the store')
   })
+})
+
+describe('the conformance suite for storage adapters', () => {
+  for (const place of ['this', 'the argument'])
+    it(`skips the tests that the fixture does not support, through the runner's context in ${place}`, async () => {
+      const runs: (() => Promise<void>)[] = []
+      storageSuite({
+        test: (name, run) => name.includes('(needs') && runs.push(run),
+        factory: () => ({ storage: () => levelStorage(new MemoryLevel()) }),
+      })
+      const reasons: string[] = []
+      const context = { skip: (reason: string) => reasons.push(reason) }
+      for (const run of runs) await (place === 'this' ? run.call(context) : Reflect.apply(run, undefined, [context]))
+      assert.deepEqual(
+        reasons,
+        ['rival', 'damage', 'crash', 'crash'].map((method) => `the fixture has no ${method}()`),
+      )
+    })
 })
 
 function mutant(sound: Storage, mutate: (sound: Storage) => Partial<Storage>): Storage {
