@@ -14,7 +14,7 @@
  *   may take effect later.
  */
 export interface BootstrapLease {
-  /** A human-readable name of the record, for warnings and errors. */
+  /** A nonempty, human-readable name of the record, for warnings and errors. */
   readonly description: string
   /**
    * Resolves with the serialized bootstrap lease, or with `undefined` if no lease has been stored. The result may be

@@ -11,7 +11,7 @@
  * - If `signal` aborts, `find` rejects promptly and releases its resources. Calls never overlap.
  */
 export interface Discovery {
-  /** A human-readable name of the source, for warnings and errors. */
+  /** A nonempty, human-readable name of the source, for warnings and errors. */
   readonly description: string
   /**
    * The name to expect in the members' certificates, for sources that return IP addresses. By default a certificate
