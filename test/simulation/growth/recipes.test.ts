@@ -9,7 +9,7 @@ import { Counter } from '../../../lib/recipes/counters/counter.ts'
 /** Counts this client's subsequent `getChildren` calls on `folder`. */
 function countLists(coord: Coord, folder: string): () => number {
   let lists = 0
-  const { session } = coord
+  const { session } = coord.recipeContext()
   const original = session.getChildren.bind(session)
   session.getChildren = ((...given: Parameters<typeof original>) => {
     if (given[0] === folder) lists += 1
@@ -56,7 +56,7 @@ describe('recipe scalability', () => {
     const queue = coord.synchronousQueue('/handed')
     const puts = [1, 2, 3].map((value) => queue.put(Uint8Array.of(value)))
     while ((await coord.exists('/handed/offers'))?.numChildren !== puts.length) await coord.sync()
-    const { session } = coord
+    const { session } = coord.recipeContext()
     const original = session.getData.bind(session)
     // The first offer cannot be read.
     session.getData = () => {
@@ -76,7 +76,7 @@ describe('recipe scalability', () => {
     await using coord = await joinEnsemble()
     await coord.create('/folder')
     await Promise.all(Array.from({ length: 60 }, (_, index) => coord.create(`/folder/${index}`, Uint8Array.of(1))))
-    const { session } = coord
+    const { session } = coord.recipeContext()
     const original = session.getData.bind(session)
     let [now, most] = [0, 0]
     session.getData = (async (...given: Parameters<typeof original>) => {

@@ -47,7 +47,7 @@ describe('a lock or other recipe that holds an ephemeral node', () => {
   it('detects the deletion of its node even if the session has reached its watch limit', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [a] = ensemble.coords
-    const { session } = a
+    const { session } = a.recipeContext()
     const original = session.getData.bind(session)
     session.getData = ((path: string, options?: Parameters<typeof original>[1]) =>
       options?.watch === undefined
@@ -65,7 +65,7 @@ describe('a lock or other recipe that holds an ephemeral node', () => {
       await using ensemble = await createTestEnsemble({ size: 1 })
       const [a] = ensemble.coords
       const folder = '/locks/ledger'
-      const { session } = a
+      const { session } = a.recipeContext()
       const original = session.getChildren.bind(session)
       let deleted: string | undefined
       // Delete the node after it has reached the head of the wait queue, but before the lock is returned.
@@ -89,7 +89,7 @@ describe('an election candidate', () => {
   it('does not start a term if its node has already been deleted', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [a] = ensemble.coords
-    const { session } = a
+    const { session } = a.recipeContext()
     const original = session.getChildren.bind(session)
     let isDeleted = false
     session.getChildren = (async (...given: Parameters<typeof original>) => {

@@ -197,7 +197,7 @@ export function coordinationCases(open: OpenStage): void {
       await names.rebind('ledger', '/ledgers/9', { from: '/ledgers/7' })
       await stage.within(10, () => assert.equal(watched.target, '/ledgers/9'))
       // `from` is compared with the target at the time of the write, not of the read.
-      const { session } = a
+      const { session } = a.recipeContext()
       const original = session.getData.bind(session)
       let isFirst = true
       session.getData = (async (...given: Parameters<typeof original>) => {

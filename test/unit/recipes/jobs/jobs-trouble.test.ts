@@ -111,7 +111,7 @@ describe('a job queue under adverse conditions', () => {
   })
 
   test('does not count a failure to read a job as a failed attempt', async (ensemble, [a]) => {
-    const { session } = a
+    const { session } = a.recipeContext()
     const getData = session.getData.bind(session)
     const unread = new Set<string>()
     const begun: string[] = []
@@ -198,7 +198,7 @@ describe('a job queue under adverse conditions', () => {
   })
 
   test('starts each job exactly once even if a slow worker misses watch events', async (ensemble, [a]) => {
-    const { session } = a
+    const { session } = a.recipeContext()
     const openStream = session.openStream.bind(session)
     let isSlow = false
     let goOn = (): void => {}
