@@ -1,5 +1,5 @@
 /**
- * A `Storage` implementation on any abstract-level database, such as `MemoryLevel` or the on-disk `ClassicLevel`.
+ * A `Storage` implementation on a database that is built on abstract-level 2 or 3, such as `ClassicLevel`.
  *
  * - `frame.ts` adds checksums to entries, and `layout.ts` defines the keys.
  * - `ledger.ts` holds the in-memory index, and the stored summary of all entries (the seal) that reveals lost writes.

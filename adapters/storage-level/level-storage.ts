@@ -2,19 +2,18 @@
  * Implements the `Storage` interface on an abstract-level database, with one atomic batch per commit. The storage opens
  * and closes the database but does not touch the application's keys in it.
  *
- * A durable store syncs each batch before `commit` resolves, using LevelDB's `sync: true` option. A store is durable by
- * default if its database declares `supports.permanence`; `MemoryLevel` does not. If a database ignores the `sync`
- * option and does not sync every write by itself, pass `durable: false`.
+ * A durable store syncs each batch before `commit` resolves, using LevelDB's `sync: true` option.
  */
 import { randomBytes } from 'node:crypto'
 import type { CoordError } from '../../lib/base/errors.ts'
+import { emitWarning } from '../../lib/base/warnings.ts'
 import type { Storage, StorageChange, StoredState } from '../../lib/ports/index.ts'
 import type { StorageSpace } from '../../lib/ports/storage.ts'
 import { GuardedStorage, type Store } from '../storage-shared/guarded-storage.ts'
 import { RollbackCheck } from '../storage-shared/rollback-check.ts'
 import { measureDirectory } from '../storage-shared/space.ts'
 import { type Operation, stageChange } from './change.ts'
-import { directoryOf, type LevelDirectory } from './directory.ts'
+import { directoryOf, type LevelDirectory, rootOf } from './directory.ts'
 import { asCoordError, isUnreadable } from './failures.ts'
 import { everything, idKey } from './layout.ts'
 import { emptyLedger, type Ledger } from './ledger.ts'
@@ -25,7 +24,8 @@ export type { Level } from './recover.ts'
 /** Options for {@link levelStorage}. */
 export interface LevelStorageOptions {
   /**
-   * Whether each commit is synced to disk before it is acknowledged. Defaults to the database's `supports.permanence`.
+   * Whether a member keeps its state in the database, with every commit synced. If false, the member writes nothing
+   * and ignores the stored data. Defaults to the database's `supports.permanence`.
    */
   readonly durable?: boolean | undefined
 }
@@ -33,10 +33,43 @@ export interface LevelStorageOptions {
 /**
  * Creates a `Storage` that keeps a member's state in an abstract-level database. Opening and closing the storage opens
  * and closes the database.
+ * @throws TypeError if the database is not built on abstract-level 2 or later.
  */
 export function levelStorage(db: Level, options: LevelStorageOptions = {}): Storage {
+  // Only the callback-based generations have these methods: abstract-level 1, and levelup before it.
+  if ('nextTick' in db || '_nextTick' in db)
+    throw new TypeError(
+      'this database is built on abstract-level 1 or older, but storage needs abstract-level 2 or 3: upgrade to level 9 or 10, classic-level 2 or 3, or memory-level 2 or 3, or use FileStorage',
+    )
   const durable = options.durable ?? db.supports.permanence ?? true
+  if (!durable) warnIfDiskIsExpected(db, options)
   return new GuardedStorage(new LevelStore(db, durable), durable)
+}
+
+function warnIfDiskIsExpected(db: Level, options: LevelStorageOptions): void {
+  const warn = (reason: string, advice: string): void =>
+    emitWarning(
+      'COORD_WARN_STORE',
+      `A member writes nothing to the store ${locationOf(rootOf(db))} and ignores its data, because ${reason}.`,
+      `${advice} For a test that restarts a member, use memoryStorage() from embedded-coord/testing.`,
+    )
+  if (db.supports.permanence === true) warn('it has the option durable: false', 'Omit the option to keep data on disk.')
+  else if (options.durable === undefined && !isMemoryLevel(rootOf(db).constructor))
+    warn(
+      'the database does not declare supports.permanence',
+      'If it syncs its writes, pass levelStorage(db, { durable: true }).',
+    )
+}
+
+/**
+ * Whether a class is or extends `MemoryLevel`, from any copy of its package. A minifier renames the class, but not its
+ * `storeEncoding` option.
+ */
+function isMemoryLevel(type: unknown): boolean {
+  if (typeof type !== 'function') return false
+  return (
+    type.name === 'MemoryLevel' || `${type}`.includes('storeEncoding') || isMemoryLevel(Object.getPrototypeOf(type))
+  )
 }
 
 const idBytes = 8

@@ -71,16 +71,22 @@ export type ChunkTaker = (chunk: Uint8Array, total: number) => Promise<void>
  * Contract:
  * - `commit` applies one change atomically. The caller waits for each commit before starting the next. If `durable` is
  *   true, a resolved commit has been synced and survives a crash of the process or the machine.
- * - After a rejected `commit`, the change may or may not be stored. The caller writes nothing more until it has called
- *   `open` again, which is allowed only after a failure.
+ * - After a rejected `commit`, the change is stored completely or not at all. The caller writes nothing more until it
+ *   has called `open` again on the same instance, which is allowed only after a failure.
  * - `open` reads and verifies everything. It rejects with `CoordError` COORD_STORE_DAMAGED if a record is damaged,
  *   missing or out of order, and never skips a record. It silently discards a torn final change whose commit never
  *   resolved. If another process is using the store, it rejects with COORD_STORE_LOCKED.
+ * - A change applies its parts in the order of the fields of {@link StorageChange}. Zxids need all 63 bits. Names may be
+ *   any string, and bytes may be empty, several MiB long, or a view of a larger buffer.
+ * - `close` may be called before `open`. A closed instance rejects `open` and `commit`.
  * - A damaged store accepts only a change with `reset`, which replaces all its contents.
  * - The caller does not modify bytes after passing them in. Returned bytes belong to the caller.
  */
 export interface Storage {
-  /** Whether committed changes survive a restart of the process. */
+  /**
+   * Whether the member keeps its state in this store. If false, the member never calls `commit`, and starts without its
+   * data after every restart.
+   */
   readonly durable: boolean
   /**
    * Opens the store, verifies its integrity and returns the stored state. If the `take` callback is given, the adapter
