@@ -72,9 +72,9 @@ export function lockCases(open: OpenStage): void {
     test('wakes only one of many waiters when it is released', async (stage, [a, b]) => {
       // A woken waiter checks its own node and its predecessor.
       const reads = { getChildren: 0, exists: 0 }
-      onCall(b.recipeContext().session, 'getChildren', () => (reads.getChildren += 1))
+      onCall(b.session.inBytes(undefined), 'getChildren', () => (reads.getChildren += 1))
       const watched = new Set<string>()
-      onCall(b.recipeContext().session, 'exists', (path: string, options?: { readonly watch?: unknown }) => {
+      onCall(b.session.inBytes(undefined), 'exists', (path: string, options?: { readonly watch?: unknown }) => {
         reads.exists += 1
         if (options?.watch !== undefined) watched.add(path)
       })
