@@ -74,7 +74,11 @@ export function queueCases(open: OpenStage): void {
       await stage.within(100, async () => assert.equal((await a.exists('/jobs/line'))?.numChildren, 50))
       // Every woken consumer lists the items, so the number of listings measures the wake-ups.
       let listings = 0
-      onCall(a.recipeContext().session, 'getChildren', (path: string) => (listings += path.endsWith('/jobs/items') ? 1 : 0))
+      onCall(
+        a.recipeContext().session,
+        'getChildren',
+        (path: string) => (listings += path.endsWith('/jobs/items') ? 1 : 0),
+      )
       await a.queue('/jobs').put('work')
       const first = await stage.until(Promise.race(consumers))
       await stage.quiet(100)
