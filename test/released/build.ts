@@ -8,6 +8,7 @@ import type { connect } from '../../adapters/clients/client.ts'
 import type * as clients from '../../adapters/clients/index.ts'
 import type { FileStorage } from '../../adapters/storage-file/index.ts'
 import type { joinEnsemble } from '../../lib/index.ts'
+import type * as testing from '../../lib/testing/index.ts'
 
 /**
  * The exports of a release that the tests use. A release's own types accept a subset of what the current types accept.
@@ -96,6 +97,10 @@ export async function released(release: string): Promise<Release> {
 export async function releasedWithClients(release: string): Promise<ReleaseWithClients> {
   const clients = ['adapters/clients/index.js', 'adapters/clients/client.js']
   return (await load(release, [...entries, ...clients])) as ReleaseWithClients
+}
+
+export async function releasedTesting(release: string): Promise<typeof testing> {
+  return (await load(release, ['lib/testing/index.js'])) as typeof testing
 }
 
 export interface Output {

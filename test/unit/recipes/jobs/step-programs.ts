@@ -1,0 +1,135 @@
+/** Workflows as users write them, and how each release differs from the outcome that their code asks for. */
+import pLimit from 'p-limit'
+import pMap from 'p-map'
+import pRetry from 'p-retry'
+import type { JobFunction, Scenario } from './step-scenario.ts'
+
+export interface Program {
+  readonly title: string
+  /** The number of members, if more than one. */
+  readonly size?: number
+  readonly expected: string
+  /** The releases with another outcome, and the reason for each. */
+  readonly differences?: Readonly<Record<string, string | undefined>>
+  run(s: Scenario): Promise<unknown>
+}
+
+export const programs: Program[] = []
+
+function add(title: string, expected: string, run: Program['run'], more: Partial<Program> = {}): void {
+  programs.push({ title, expected, run, ...more })
+}
+
+/** Lists the reason why a release has another outcome in the program that was added last. */
+function differs(release: string, reason: string): void {
+  const last = programs.pop() as Program
+  programs.push({ ...last, differences: { ...last.differences, [release]: reason } })
+}
+
+type FanOut = (items: string[], each: (item: string) => Promise<unknown>) => Promise<unknown>
+const fanOuts: Record<string, FanOut> = {
+  'Promise.all': (items, each) => Promise.all(items.map(each)),
+  'p-map': (items, each) => pMap(items, each, { concurrency: 3 }),
+  'p-limit': (items, each) => {
+    const limit = pLimit(3)
+    return Promise.all(items.map((item) => limit(each, item)))
+  },
+}
+
+for (const [helper, fanOut] of Object.entries(fanOuts))
+  add(`${helper} with a failure and sleeps`, 'a,b,c,d,e,A,B,C,D,E', async (s) => {
+    await s.start((_, run) =>
+      fanOut([...'abcde'], async (item) => {
+        await run.step(`check ${item}`, () => s.failFirst('check'))
+        await s.act(run, item, 10)
+        await run.sleep(`pause ${item}`, 100)
+        return item.toUpperCase()
+      }),
+    )
+    await s.ensemble.advance(5000)
+    s.effects.sort()
+    await s.finish()
+  })
+
+add('p-retry inside a step and around steps', 'paid,3', (s) =>
+  s.complete(async (_, run) => {
+    const options = { minTimeout: 0 }
+    await run.step('pay', () => pRetry(() => s.failFirst('pay', 2), options).then(() => s.log('paid')))
+    const ship = (attempt: number): Promise<number> =>
+      run.step(`ship ${attempt}`, () => s.failFirst('ship', 2), { attempts: 1 }).then(() => attempt)
+    return pRetry(ship, options)
+  }),
+)
+
+add('compensation', 'hotel,undo', (s) =>
+  s.complete(async (_, run) => {
+    const car = run.step('car', () => s.failFirst('car'), { attempts: 1 })
+    const outcomes = await Promise.allSettled([s.act(run, 'hotel', 50), car])
+    if (outcomes.some(({ status }) => status === 'rejected')) await s.act(run, 'undo')
+  }),
+)
+
+add('a sleep until a date in the past', 'remind', (s) =>
+  s.complete((_, run) => run.sleep('due', -5).then(() => s.act(run, 'remind')), { attempts: 1 }),
+)
+differs('0.3.0', 'rejects a negative duration')
+
+add('a step that races an event that has already arrived', 'pack,cancel', async (s) => {
+  await s.start(async (_, run) => {
+    await s.act(run, 'pack', 1000)
+    return Promise.race([s.act(run, 'ship', 50), run.waitFor('cancel')])
+  })
+  await s.send('cancel')
+  await s.finish()
+})
+differs('0.3.0', 'starts a step whose race is already decided')
+
+add('worker.close() between two steps', 'charge,deployed,ship', async (s) => {
+  const fn: JobFunction = (_, run) => s.act(run, 'charge', 300).then(() => s.act(run, 'ship', 300))
+  await s.deploy(await s.start(fn), fn)
+  await s.finish()
+})
+differs('0.3.0', 'starts steps in a closing worker, where the end of the grace period can interrupt them')
+
+add('a failing step in an async helper that the job does not await', 'ship', (s) =>
+  s.complete(async (_, run) => {
+    const sendReceipt = async (): Promise<void> => {
+      await run.step('receipt', () => s.log(s.failFirst('mail') ?? 'receipt'))
+    }
+    sendReceipt().catch(s.log)
+    await s.act(run, 'ship', 100)
+  }),
+)
+differs(
+  '0.3.0',
+  'retries the whole job. The helper looks exactly like the loser of Promise.any(), which must be dropped',
+)
+
+add('an event that sets a flag in a job that replaces itself', 'skipped 1,skipped 2,charged 3', async (s) => {
+  await s.start(async (month, run) => {
+    let skips = false
+    void run.waitFor('skip').then(() => (skips = true))
+    await run.step('load', () => {})
+    await run.sleep('month', 1000)
+    await run.step('charge', () => s.log(`${skips ? 'skipped' : 'charged'} ${String(month)}`))
+    if (month !== 3) await run.step('renew', (step) => s.replace(Number(month) + 1, step.signal))
+  })
+  await s.send('skip')
+  await s.finish()
+})
+differs('0.3.0', 'carries no event over. That suits this program, but not the next, which makes the same calls')
+
+add('a flag that is set after its check in a job that replaces itself', 'charged 1,cancelled', async (s) => {
+  await s.start(async (month, run) => {
+    let isCancelled = false
+    void run.waitFor('cancel').then(() => (isCancelled = true))
+    await run.step('load', () => {})
+    if (isCancelled) return 'cancelled'
+    await run.sleep('month', 1000)
+    await run.step('charge', () => s.log(`charged ${String(month)}`))
+    return month === 3 || run.step('renew', (step) => s.replace(Number(month) + 1, step.signal))
+  })
+  await s.send('cancel')
+  await s.finish()
+})
+differs('0.3.0', 'loses the event')
