@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events'
 import { textOfError } from '../../api/errors/error-text.ts'
 import { encodeValue } from '../../api/values/values.ts'
 import type { MultiOperation } from '../../api/znodes.ts'
+import { inContext } from '../../base/ambient.ts'
 import { absolutePath } from '../common/paths.ts'
 import { valueBytesMax } from './jobs-tree.ts'
 import { labelOf } from './step-errors.ts'
@@ -68,6 +69,8 @@ export class StepExecution {
   #abort: { readonly reason: unknown } | undefined
   /** Created lazily, because most steps never use their signal. */
   #controller: AbortController | undefined
+  /** Aborts the signal in the async context of the step. */
+  #abortSignal: ((reason: unknown) => void) | undefined
 
   get isAborted(): boolean {
     return this.#abort !== undefined
@@ -79,14 +82,15 @@ export class StepExecution {
 
   abort(reason: unknown): void {
     this.#abort ??= { reason }
-    if (this.#controller === undefined) return
+    if (this.#abortSignal === undefined) return
     this.isInterrupted = true
-    this.#controller.abort(this.#abort.reason)
+    this.#abortSignal(this.#abort.reason)
   }
 
   #getSignal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController()
+      this.#abortSignal = inContext((reason) => this.#controller?.abort(reason))
       setMaxListeners(0, this.#controller.signal)
       if (this.#abort !== undefined) this.abort(this.#abort.reason)
     }

@@ -24,7 +24,7 @@
  */
 import { warnOf } from '../../api/events/emit.ts'
 import type { ValueCodec } from '../../api/values/values.ts'
-import { queueMicrotask } from '../../base/ambient.ts'
+import { inContext, queueMicrotask } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import { type Suspension, waitsForMax } from '../../core/jobs/run-record.ts'
 import { type Handover, historyNodesMax, type StepRecord } from '../../core/jobs/step-records.ts'
@@ -130,7 +130,7 @@ export class StepRunner {
     const id = idOf({ kind: 'step', name })
     const attempts = this.#journal.find(id) === undefined ? readAttempts() : undefined
     return this.#call(id, name, this.#host.context.codec, (call) =>
-      this.#tasks.add({ call, fn, attempts }, this.#waits.now),
+      this.#tasks.add({ call, fn: inContext(fn), attempts }, this.#waits.now),
     )
   }
 

@@ -1,4 +1,5 @@
 /** Workflows as users write them, and how each release differs from the outcome that their code asks for. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import pLimit from 'p-limit'
 import pMap from 'p-map'
 import pRetry from 'p-retry'
@@ -133,3 +134,20 @@ add('a flag that is set after its check in a job that replaces itself', 'charged
   await s.finish()
 })
 differs('0.3.0', 'loses the event')
+
+for (const attempts of [undefined, 3])
+  add(
+    `the async context of parallel and retried steps with attempts: ${attempts}`,
+    'ann,bob,cy',
+    async (s) => {
+      const tenant = new AsyncLocalStorage<string>()
+      const bill = (): unknown => s.failFirst('billing') ?? tenant.getStore()
+      await s.complete(async (_, run) => {
+        const bills = ['ann', 'bob', 'cy'].map((name) => tenant.run(name, () => run.step(name, bill, { attempts })))
+        await run.step('slow', () => s.ensemble.sleep(3000))
+        return Promise.all(bills)
+      })
+      tenant.disable()
+    },
+    { differences: { '0.4.0': 'calls a step in the context of another' } },
+  )
