@@ -151,3 +151,23 @@ for (const attempts of [undefined, 3])
     },
     { differences: { '0.4.0': 'calls a step in the context of another' } },
   )
+
+add('a late cancellation, and a deploy that adds a step', 'charge,ship,deployed,audit', async (s) => {
+  const version =
+    (number: number): JobFunction =>
+    async (_, run) => {
+      let isCancelled = false
+      void run.waitFor('cancel').then(() => (isCancelled = true))
+      await s.act(run, 'charge')
+      if (number === 2) await s.act(run, 'audit')
+      await run.waitFor('packed')
+      if (await run.step('is cancelled', () => isCancelled)) return s.act(run, 'refund')
+      await s.act(run, 'ship')
+      await run.waitFor('delivered')
+    }
+  const old = await s.start(version(1))
+  for (const event of ['packed', 'cancel']) await s.send(event)
+  await s.deploy(old, version(2))
+  await s.send('delivered')
+  await s.finish()
+})
