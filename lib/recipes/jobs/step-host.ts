@@ -54,6 +54,8 @@ export interface StepHost {
   isClosing(): boolean
   /** Starts the worker's `timeoutMs` for one step, and returns a function that cancels it. */
   limitStep(): (() => void) | undefined
+  /** Waits until the archive has every acknowledged write. Returns undefined if no wait is needed. */
+  waitForArchive(): Promise<void> | undefined
   /** Stops the job function's own time limit while it waits, and restarts the limit afterwards. */
   setWaiting(isWaiting: boolean): void
   /** Merges fields into the record of the run's assignment. */

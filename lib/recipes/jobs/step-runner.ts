@@ -332,6 +332,9 @@ export class StepRunner {
     this.#submissions += 1
     for (let failures = 1; !this.#isStopped; failures += 1) {
       try {
+        // A child without steps acts as soon as it is submitted.
+        const archived = this.#host.waitForArchive()
+        if (archived !== undefined) await archived
         const resets = run.failures > 0 || undefined
         const outcome = await child.submit({ ...parent, position: this.#journal.position, resets })
         throwIfRejected(outcome, child.root)
@@ -368,7 +371,7 @@ export class StepRunner {
   /** Enters the state `finishing`, and gives up the calls that have lost a race. */
   #finish(settlement: Settlement): void {
     const { open, turn } = this.#calls
-    const isDue = new Set(this.#due.map(({ call }) => call))
+    const isDue = new Set(this.#unstarted)
     for (const call of [...open.values()]) {
       if (call.isNested || this.#journal.find(call.id) !== undefined) continue
       const wait = this.#waits.pending.get(call.id)
@@ -410,6 +413,10 @@ export class StepRunner {
   #forget(call: Call): boolean {
     this.#nested.delete(call)
     return this.#waits.remove(call.id)
+  }
+
+  get #unstarted(): Call[] {
+    return [...this.#due, ...this.#tasks.preparing.values()].map(({ call }) => call)
   }
 
   get #label(): string {
@@ -504,10 +511,11 @@ export class StepRunner {
     if (state === 'stopping') {
       // A function that awaits something other than a call may still return a result that is worth keeping.
       if (this.#settlement === undefined && !this.#calls.isBlocked) return this.#untilChange(infinite, false)
-      if (this.#due.some(({ call }) => !call.isAwaited)) this.#ending ??= 'lost'
+      if (this.#unstarted.some((call) => !call.isAwaited)) this.#ending ??= 'lost'
       if (this.#tasks.timedOut !== undefined) this.#planRetry(this.#tasks.timedOut)
       return this.#end()
     }
+    if (this.#tasks.preparing.size > 0) return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
     // A step is due but did not start, because the worker is closing or has lost the job.
     if (this.#due.length > 0 && (state === 'finishing' || this.#calls.isBlocked)) return this.#end('lost')
     if (state === 'finishing') {
@@ -584,7 +592,7 @@ export class StepRunner {
 
   #planRetry(failures: number): void {
     // If a step's last attempt has timed out, the next run continues at once.
-    const isDelayed = this.#tasks.delayed.size > 0 && this.#due.length === 0 && this.#settlement === undefined
+    const isDelayed = this.#tasks.delayed.size > 0 && this.#unstarted.length === 0 && this.#settlement === undefined
     const hasFinalFailure = failures >= this.#host.attempts || (this.#state === 'stopping' && !isDelayed)
     const pauseMs = hasFinalFailure ? 0 : Math.max(0, Math.ceil(this.#leftMs - 0.001))
     const suspended = this.#waits.mayEndEarly ? this.#describeSuspension() : undefined

@@ -21,6 +21,8 @@ export interface Task {
   readonly attempts: number | undefined
   /** Whether the start of the next execution has been noted. */
   isNoted?: boolean
+  /** Whether the archive has the writes that precede the next execution. */
+  isArchived?: boolean
 }
 
 interface Execution {
@@ -45,6 +47,8 @@ interface TaskListener {
 
 export class StepTasks {
   readonly executing = new Map<Task, Execution>()
+  /** The steps that wait for their note or for the archive, by name. They become due again afterwards. */
+  readonly preparing = new Map<string, Task>()
   /** The steps in backoff, by name. */
   readonly delayed = new Map<string, Task>()
   /** The number of executions that followed a failure in the same run. */
@@ -110,16 +114,29 @@ export class StepTasks {
     const { name } = task.call
     const { failures, error } = this.#attempts.of(name)
     if (failures >= this.#limitOf(task)) this.#recordFailure(task, new CoordError('COORD_JOB_FAILED', error))
-    else if (task.isNoted === true || !this.#attempts.needsNote(name, task.attempts !== undefined)) this.#execute(task)
-    else
-      this.#attempts.noteStart(name, () => {
-        task.isNoted = true
-        this.#listener.onDue(task)
-      })
+    else if (task.isNoted !== true && this.#attempts.needsNote(name, task.attempts !== undefined))
+      this.#attempts.noteStart(name, this.#prepare(task, 'isNoted'))
+    else {
+      // A step must not act on writes that a restore from the archive could undo.
+      const archived = task.isArchived === true ? undefined : this.#host.waitForArchive()
+      if (archived === undefined) this.#execute(task)
+      else void archived.then(this.#prepare(task, 'isArchived'))
+    }
   }
 
-  /** Forgets a step that is in backoff. */
+  /** Returns a function that makes the step due again, so that the runner checks once more whether it may start. */
+  #prepare(task: Task, stage: 'isNoted' | 'isArchived'): () => void {
+    this.preparing.set(task.call.name, task)
+    return () => {
+      task[stage] = true
+      if (this.preparing.delete(task.call.name)) this.#listener.onDue(task)
+      this.#listener.onChange()
+    }
+  }
+
+  /** Forgets a step that is not executing. */
   drop(name: string): void {
+    this.preparing.delete(name)
     this.delayed.delete(name)
     this.#backoffs.cancel(name)
   }
@@ -157,6 +174,7 @@ export class StepTasks {
     const { retryInMs } = host.run
     const execution = { own: new StepExecution(), cancelLimit: host.limitStep(), retryInMs, turn: this.#calls.turn }
     task.isNoted = false
+    task.isArchived = false
     this.executing.set(task, execution)
     void execution.own.perform(host, task.call.name, task.fn).then((outcome) => this.#settle(task, execution, outcome))
     this.#claimBackoff(execution)

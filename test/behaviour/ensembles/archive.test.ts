@@ -301,6 +301,30 @@ describe('the archive', () => {
         assert.deepEqual([await replicas.until(job.result()), failures], [7, []])
       })
 
+    for (const obstacle of ['its race is lost', 'its worker closes'])
+      it(`do not start a step if ${obstacle} while it waits for the archive`, async () => {
+        await using replicas = new ArchivedReplicas()
+        const replica = await replicas.join()
+        const jobs = replica.coord.jobs('orders')
+        let shipments = 0
+        const worker = await replicas.until(
+          jobs.work((_, run) => Promise.race([run.step('ship', () => ++shipments), run.waitFor('cancel')]), {
+            graceMs: 60_000,
+          }),
+        )
+        await confirm(replicas, replica, '/first')
+        failPuts(replicas)
+        const job = await replicas.until(jobs.submit(1))
+        await replicas.advance(500)
+        const ended = obstacle === 'its race is lost' ? job.send('cancel').then(() => job.result()) : worker.close()
+        await replicas.advance(500)
+        heal(replicas)
+        await replicas.until(ended)
+        await replicas.advance(30_000)
+        await confirm(replicas, replica, '/second')
+        assert.equal(shipments, 0)
+      })
+
     it('time out in a step that hangs after the wait', async () => {
       await using replicas = new ArchivedReplicas()
       const jobs = (await replicas.join()).coord.jobs('orders')
