@@ -72,6 +72,11 @@ export class StepCalls {
     return this.#early.size === 0 && this.#cursor === this.#journal.entries.length
   }
 
+  /** The position of the last entry that delivery has passed. */
+  get position(): number {
+    return this.#journal.entries[this.#cursor - 1]?.position ?? -1
+  }
+
   get retryPoint(): RetryPoint {
     const positions = [...this.#unhandled].sort((a, b) => a - b)
     const earlier = positions.filter((position) => position < this.#lastHandled)
@@ -122,8 +127,7 @@ export class StepCalls {
       this.#lastHandled = Math.max(this.#lastHandled, position)
     }
     const entry = this.#journal.find(call.id)
-    const passed = this.#journal.entries[this.#cursor - 1]?.position ?? -1
-    if (entry !== undefined && entry.position <= passed) this.#early.push(entry)
+    if (entry !== undefined && entry.position <= this.position) this.#early.push(entry)
   }
 
   remove(call: Call): void {

@@ -61,6 +61,8 @@ export class StepJournal {
   readonly entries: StepEntry[] = []
   /** The position of the first entry that has not been read. */
   position = 0
+  /** The position of the last result of a step's function. */
+  lastResultAt = -1
   /** Whether the history is known to have entries that have not been read. */
   isStale = false
   /**
@@ -136,6 +138,7 @@ export class StepJournal {
       const staged = this.entries.findLast((earlier) => earlier.position === of)
       if (staged !== undefined) this.#take({ ...staged, kind: 'step', position, at })
     } else {
+      if (kind === 'step' && entry.isSleep !== true && entry.error === undefined) this.lastResultAt = position
       this.entries.push(entry)
       this.#index(entry)
     }

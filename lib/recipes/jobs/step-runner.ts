@@ -95,6 +95,8 @@ export class StepRunner {
   #isStopped = false
   /** The position at which this run started. */
   readonly #firstPosition: number
+  /** The position of the last result that earlier runs have recorded. */
+  readonly #lastReplayedAt: number
   /** When an outcome was last delivered, and when aborted steps are abandoned, on the local clock. */
   #activeAt: number
   #abandonAt = infinite
@@ -106,6 +108,7 @@ export class StepRunner {
     this.#host = host
     this.#journal = journal
     this.#firstPosition = journal.position
+    this.#lastReplayedAt = journal.lastResultAt
     this.#activeAt = clock.now()
     this.#calls = new StepCalls(journal, this.#wake, () => this.#isInsideStep)
     this.#writer = new StepWriter(host, journal)
@@ -298,10 +301,14 @@ export class StepRunner {
     if (this.#due.push(start) === 1) queueMicrotask(() => this.#startDue())
   }
 
-  /** Starts the due calls whose outcomes can be recorded, once all recorded outcomes have been delivered. */
+  /**
+   * Starts the due calls whose outcomes can be recorded. They wait for undelivered events, which may have decided their
+   * race. They do not wait for the results of other steps, after which the function may reassign their variables.
+   */
   #startDue(): void {
     const mayStart = this.#state === 'finishing' || (this.#state === 'running' && this.#settlement === undefined)
-    if (this.#due.length === 0 || !mayStart || this.#replacements > 0 || !this.#calls.isCaughtUp) return
+    if (this.#due.length === 0 || !mayStart || this.#replacements > 0) return
+    if (!this.#calls.isCaughtUp && this.#calls.position >= this.#journal.lastResultAt) return
     const { executing } = this.#tasks
     const isOuterTurn = this.#isOuterTurn
     this.#isOuterTurn = false
@@ -468,8 +475,10 @@ export class StepRunner {
     this.#calls.events.endTurn()
     if (this.#settlement !== undefined && this.#state === 'running') this.#finish(this.#settlement)
     this.#limitFunction(false)
-    if (this.#holds === 0 && this.#deliver()) return
     const isActive = this.#state !== 'stopping'
+    // An interrupted step resumes at the point of the replay at which it was called.
+    const isResuming = isActive && this.#tasks.preparing.size > 0 && this.#calls.position < this.#lastReplayedAt
+    if (this.#holds === 0 && !isResuming && this.#deliver()) return
     if (isActive) this.#tasks.releaseDue()
     this.#startDue()
     if (this.#state === 'finishing' && this.#tasks.executing.size > 0) {
@@ -574,9 +583,9 @@ export class StepRunner {
     this.#tasks.abandon(task)
   }
 
-  /** The time until the next deadline of a wait or a backoff. */
+  /** The time until the next deadline of a wait or a backoff. No wait expires while outcomes are undelivered. */
   get #leftMs(): number {
-    return Math.min(this.#waits.leftMs, this.#tasks.leftMs)
+    return Math.min(this.#calls.isCaughtUp ? this.#waits.leftMs : infinite, this.#tasks.leftMs)
   }
 
   /** The names of the first open calls that are not executing, awaited calls first. */

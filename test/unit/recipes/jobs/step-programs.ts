@@ -171,3 +171,34 @@ add('a late cancellation, and a deploy that adds a step', 'charge,ship,deployed,
   await s.send('delivered')
   await s.finish()
 })
+
+for (const trouble of ['a crash', 'a throw', 'a deploy', 'its own attempts'])
+  add(
+    `a step with ${trouble} that reads a reassigned variable`,
+    '0,1,2',
+    async (s) => {
+      const victim = s.ensemble.coords[1] as Scenario['coord']
+      const attempts = trouble === 'its own attempts' ? 3 : undefined
+      const importPages =
+        (hangs: boolean): JobFunction =>
+        async (_, run) => {
+          const save = async (page: number): Promise<void> => {
+            await s.request(hangs && page === 1 ? 1e9 : 50, run.signal)
+            if (trouble === 'a throw' && page === 1) s.failFirst('save')
+            s.log(page)
+          }
+          let page = 0
+          for (let index = 0; index < 3; index += 1) {
+            const saving = run.step(`save ${index}`, () => save(page), { attempts })
+            page = await run.step(`fetch ${index + 1}`, () => index + 1)
+            await saving
+          }
+        }
+      const old = await s.start(importPages(trouble === 'a crash' || trouble === 'a deploy'), {}, victim.jobs('orders'))
+      if (trouble === 'a crash') s.ensemble.crash(victim)
+      if (trouble === 'a deploy') await s.ensemble.until(old.close())
+      await s.work(importPages(false))
+      await s.finish()
+    },
+    { size: 3, differences: { '0.4.0': 'delivers later results before it starts the step' } },
+  )
