@@ -21,7 +21,10 @@ export interface Call {
   readonly promise: StepPromise
   readonly resolve: (value: unknown) => void
   readonly reject: (error: unknown) => void
+  /** Whether the function awaits the call or has attached a handler, so that it may need the outcome to continue. */
   isAwaited: boolean
+  /** Whether the call has at most handlers, whose results nothing awaits. Such a call cannot have lost a race. */
+  isBackground: boolean
   awaitedIn?: AwaitedIn
   /** The position of the call's event, once it has been delivered. */
   eventAt?: number
@@ -103,10 +106,25 @@ export class StepCalls {
       resolve = onValue
       reject = onError
     })
-    const call: Call = { id, name, codec, turn: this.turn, isNested, promise, resolve, reject, isAwaited: false }
+    const call: Call = {
+      id,
+      name,
+      codec,
+      turn: this.turn,
+      isNested,
+      promise,
+      resolve,
+      reject,
+      isAwaited: false,
+      isBackground: true,
+    }
     // Suppress unhandled rejections, because the call may fail while the function is awaiting another call.
     watchQuietly(promise)
     promise.onAwaited = () => {
+      call.isBackground = false
+      promise.onHandled?.()
+    }
+    promise.onHandled = () => {
       call.awaitedIn = this.#isInsideStep() ? 'step' : this.turn
       if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call.awaitedIn)
       if (call.isAwaited) return

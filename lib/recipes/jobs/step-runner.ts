@@ -382,7 +382,7 @@ export class StepRunner {
     for (const call of [...open.values()]) {
       if (call.isNested || this.#journal.find(call.id) !== undefined) continue
       const wait = this.#waits.pending.get(call.id)
-      const isWanted = 'value' in settlement && !call.isAwaited
+      const isWanted = 'value' in settlement && call.isBackground
       // A call from the function's last turn has lost no race, so it still starts, and so does every child job.
       const starts = isDue.has(call) && wait?.timeout === undefined && (call.turn === turn || wait !== undefined)
       this.#waits.remove(call.id)
@@ -484,7 +484,7 @@ export class StepRunner {
     if (this.#state === 'finishing' && this.#tasks.executing.size > 0) {
       const hasReturned = 'value' in (this.#settlement as Settlement)
       const reason = new DOMException('the job function has settled', 'AbortError')
-      this.#abort(({ call }) => !call.isNested && (call.isAwaited || !hasReturned), reason)
+      this.#abort(({ call }) => !call.isNested && !(call.isBackground && hasReturned), reason)
     }
     if (this.#journal.isStale) return
     if (isActive && this.#writer.size === 0 && this.#calls.isCaughtUp)
@@ -520,7 +520,7 @@ export class StepRunner {
     if (state === 'stopping') {
       // A function that awaits something other than a call may still return a result that is worth keeping.
       if (this.#settlement === undefined && !this.#calls.isBlocked) return this.#untilChange(infinite, false)
-      if (this.#unstarted.some((call) => !call.isAwaited)) this.#ending ??= 'lost'
+      if (this.#unstarted.some((call) => call.isBackground)) this.#ending ??= 'lost'
       if (this.#tasks.timedOut !== undefined) this.#planRetry(this.#tasks.timedOut)
       return this.#end()
     }
@@ -529,7 +529,7 @@ export class StepRunner {
     if (this.#due.length > 0 && (state === 'finishing' || this.#calls.isBlocked)) return this.#end('lost')
     if (state === 'finishing') {
       const hasReturned = 'value' in (this.#settlement as Settlement)
-      if (!hasReturned || [...this.#tasks.delayed.values()].every(({ call }) => call.isAwaited)) return this.#end()
+      if (!hasReturned || [...this.#tasks.delayed.values()].every(({ call }) => !call.isBackground)) return this.#end()
     } else if (!this.#calls.isBlocked) return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
     if (this.#tasks.hasUnreported) {
       const { error, failures } = this.#tasks.takeUnreported()

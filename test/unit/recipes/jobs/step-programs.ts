@@ -202,3 +202,34 @@ for (const trouble of ['a crash', 'a throw', 'a deploy', 'its own attempts'])
     },
     { size: 3, differences: { '0.4.0': 'delivers later results before it starts the step' } },
   )
+
+const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
+  'catch()': (step) => step.catch(() => {}),
+  'then().catch()': (step) => step.then(() => {}).catch(() => {}),
+  'then() with two handlers': (step) =>
+    step.then(
+      () => {},
+      () => {},
+    ),
+  'finally().catch()': (step) => step.finally(() => {}).catch(() => {}),
+}
+for (const [handler, attach] of Object.entries(handlers)) {
+  add(`a background step with ${handler} that fails once`, 'receipt', (s) =>
+    s.complete(async (_, run) => {
+      void attach(run.step('receipt', () => s.log(s.failFirst('mail') ?? 'receipt')))
+      await run.step('ship', () => s.ensemble.sleep(100))
+    }),
+  )
+  differs('0.4.0', 'takes a step with any handler for the loser of a race')
+}
+
+const wrappers: typeof handlers = { ...handlers, 'an async function': async (step) => step }
+for (const [wrapper, wrap] of Object.entries(wrappers)) {
+  add(`the loser of a race behind ${wrapper}`, 'fast', (s) =>
+    s.complete((_, run) => {
+      const slow = run.step('slow', (step) => s.request(5000, step.signal ?? run.signal).then(() => s.log('slow')))
+      return Promise.race([wrap(slow), s.act(run, 'fast', 10)])
+    }),
+  )
+  differs('0.3.0', 'has no step.signal')
+}
