@@ -1,8 +1,30 @@
 /** The browser replacement for lib/base/ambient.ts, which wraps the platform's globals. */
+import type { ContextStorage } from '../../../lib/base/ambient.ts'
+
 export const queueMicrotask: (callback: () => void) => void = globalThis.queueMicrotask.bind(globalThis)
 
 /** Returns the callback unchanged, because browsers have no async context to bind it to. */
 export const inContext = <F>(callback: F): F => callback
+
+export const hasAsyncContext = false
+
+/** Keeps a value for the synchronous part of a call. */
+export function createContextStorage<T>(): ContextStorage<T> {
+  let current: T | undefined
+  return {
+    getStore: () => current,
+    enterWith() {},
+    run(store, act) {
+      const outer = current
+      current = store
+      try {
+        return act()
+      } finally {
+        current = outer
+      }
+    },
+  }
+}
 
 /** Browsers expose no process id, so this is a placeholder. */
 export const processId = 0

@@ -16,7 +16,9 @@ export interface Call {
   readonly name: string
   readonly codec: ValueCodec<unknown>
   readonly turn: number
-  /** Whether the call seems to come from inside a step's function. */
+  /** The name of the step whose function has made the call. */
+  readonly parent: string | undefined
+  /** Whether a step may need the call to end. Without an async context, that holds for any call beside a step. */
   readonly isNested: boolean
   readonly promise: StepPromise
   readonly resolve: (value: unknown) => void
@@ -99,7 +101,7 @@ export class StepCalls {
   }
 
   /** Creates a call. It stays pending forever unless it is passed to `add`. */
-  create(id: string, name: string, codec: ValueCodec<unknown>, isNested: boolean): Call {
+  create(id: string, name: string, codec: ValueCodec<unknown>, parent: string | undefined, isNested: boolean): Call {
     let resolve!: Call['resolve']
     let reject!: Call['reject']
     const promise = new StepPromise((onValue, onError) => {
@@ -111,6 +113,7 @@ export class StepCalls {
       name,
       codec,
       turn: this.turn,
+      parent,
       isNested,
       promise,
       resolve,

@@ -24,7 +24,7 @@
  */
 import { warnOf } from '../../api/events/emit.ts'
 import type { ValueCodec } from '../../api/values/values.ts'
-import { inContext, queueMicrotask } from '../../base/ambient.ts'
+import { hasAsyncContext, queueMicrotask } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import { type Suspension, waitsForMax } from '../../core/jobs/run-record.ts'
 import { type Handover, historyNodesMax, type StepRecord } from '../../core/jobs/step-records.ts'
@@ -40,6 +40,7 @@ import type { Step } from './step-execution.ts'
 import { registerRun } from './step-handover.ts'
 import type { ChildJob, Ending, Settlement, StepHost } from './step-host.ts'
 import { encodeStepName, idOf, type StepJournal } from './step-journal.ts'
+import { bindStep, currentScope } from './step-scope.ts'
 import { lingerMs, StepSlot } from './step-slot.ts'
 import { StepTasks, type Task } from './step-tasks.ts'
 import { StepWaits, type Wait } from './step-waits.ts'
@@ -86,8 +87,6 @@ export class StepRunner {
   readonly #names = new Map<string, { readonly promise: Promise<unknown>; readonly restarts: number }>()
   #due: Start[] = []
   readonly #nested = new Set<Call>()
-  /** Whether the current microtasks continue the job function itself, and not the function of a step. */
-  #isOuterTurn = false
   /** The number of reports and replacements in flight. Nothing is delivered meanwhile. */
   #holds = 0
   #replacements = 0
@@ -133,7 +132,7 @@ export class StepRunner {
     const id = idOf({ kind: 'step', name })
     const attempts = this.#journal.find(id) === undefined ? readAttempts() : undefined
     return this.#call(id, name, this.#host.context.codec, (call) =>
-      this.#tasks.add({ call, fn: inContext(fn), attempts }, this.#waits.now),
+      this.#tasks.add({ call, fn: bindStep({ run: this.#host.run, step: name }, fn), attempts }, this.#waits.now),
     )
   }
 
@@ -176,7 +175,6 @@ export class StepRunner {
     this.#holds += 1
     const release = (): void => {
       this.#holds -= 1
-      this.#beginOuterTurn()
       this.#wake()
     }
     report.then(release, release)
@@ -254,21 +252,14 @@ export class StepRunner {
     this.#wake()
   }
 
-  /**
-   * Whether the caller seems to be a step's function. This is inferred from timing, because `AsyncLocalStorage` would
-   * slow down every promise in the process. Code that has awaited something other than a call, while a parallel step
-   * is executing, is also taken to be inside that step.
-   */
-  get #isInsideStep(): boolean {
-    return this.#tasks.executing.size > 0 && !this.#isOuterTurn
+  /** The name of the executing step to which the calling code belongs. */
+  get #callingStep(): string | undefined {
+    const scope = this.#tasks.executing.size === 0 ? undefined : currentScope()
+    return scope?.run === this.#host.run && this.#tasks.findExecution(scope.step) ? scope.step : undefined
   }
 
-  #beginOuterTurn(): void {
-    if (this.#tasks.executing.size === 0) return
-    this.#isOuterTurn = true
-    this.#host.context.clock.afterMicrotasks(() => {
-      this.#isOuterTurn = false
-    })
+  get #isInsideStep(): boolean {
+    return this.#callingStep !== undefined
   }
 
   /** Registers a call and returns its promise. Calls `begin` only if the call has no recorded outcome. */
@@ -279,7 +270,9 @@ export class StepRunner {
       throw new TypeError(
         `the step name ${labelOf(name)} is used twice in this job. In a loop, add the index to the name. To wait for one event in two places, await the same promise`,
       )
-    const call = this.#calls.create(id, name, codec, this.#isInsideStep)
+    const parent = this.#callingStep
+    const isNested = parent !== undefined || (!hasAsyncContext && this.#tasks.hasHealthyExecution)
+    const call = this.#calls.create(id, name, codec, parent, isNested)
     this.#names.set(name, { promise: earlier?.promise ?? call.promise, restarts })
     if (earlier !== undefined) return earlier.promise
     if (this.#state === 'ended') this.#warnIfSuspended(`started the step ${labelOf(name)}`)
@@ -310,8 +303,6 @@ export class StepRunner {
     if (this.#due.length === 0 || !mayStart || this.#replacements > 0) return
     if (!this.#calls.isCaughtUp && this.#calls.position >= this.#journal.lastResultAt) return
     const { executing } = this.#tasks
-    const isOuterTurn = this.#isOuterTurn
-    this.#isOuterTurn = false
     for (const start of this.#due.splice(0)) {
       const { id } = start.call
       if (!this.#calls.open.has(id) || this.#journal.find(id) !== undefined) continue
@@ -328,7 +319,6 @@ export class StepRunner {
       else if (isStep) this.#tasks.start(start)
       else start.begin()
     }
-    this.#isOuterTurn = isOuterTurn
     if (this.#writer.size > 0) this.#wake()
     if (executing.size > 0) this.#limitFunction(false)
   }
@@ -406,9 +396,10 @@ export class StepRunner {
   /** Rejects the nested calls that will never be settled, because the steps around them would never end. */
   #releaseNested(): void {
     for (const call of this.#nested) {
-      if (call.isAwaited && [...this.#tasks.executing.keys()].some((task) => task.call === call)) continue
+      const parent = this.#tasks.findExecution(call.parent)
+      if (parent === undefined || call.isBackground || this.#tasks.findExecution(call.name) !== undefined) continue
       const reason = this.#host.run.timeout ?? lostError(this.#host.run.absolute)
-      for (const { own } of this.#tasks.executing.values()) own.isInterrupted = true
+      parent.isInterrupted = true
       if (this.#settlement === undefined) this.#ending ??= 'lost'
       this.#forget(call)
       this.#tasks.drop(call.name)
@@ -484,7 +475,7 @@ export class StepRunner {
     if (this.#state === 'finishing' && this.#tasks.executing.size > 0) {
       const hasReturned = 'value' in (this.#settlement as Settlement)
       const reason = new DOMException('the job function has settled', 'AbortError')
-      this.#abort(({ call }) => !call.isNested && !(call.isBackground && hasReturned), reason)
+      this.#abort(({ call }) => (call.isBackground ? !hasReturned : !call.isNested), reason)
     }
     if (this.#journal.isStale) return
     if (isActive && this.#writer.size === 0 && this.#calls.isCaughtUp)
@@ -500,7 +491,6 @@ export class StepRunner {
     if (entry.kind === 'step' && entry.isSleep !== true) this.#attempts.release(call.name)
     else this.#slot.noteWaitEnded(entry.at || this.#host.context.clock.wallNow())
     if (entry.position >= this.#firstPosition) this.#attempts.forgetCrash()
-    if (!call.isNested) this.#beginOuterTurn()
     this.#activeAt = this.#host.context.clock.now()
     this.#slot.retract()
     return true
@@ -551,7 +541,7 @@ export class StepRunner {
     const now = this.#host.context.clock.now()
     const isStopping = this.#state === 'stopping'
     const isWanted = ([{ call }, { own }]: [Task, { readonly own: { isAborted: boolean } }]): boolean =>
-      !call.isNested && !own.isAborted
+      (!call.isNested || call.isBackground) && !own.isAborted
     if (this.#nested.size > 0 && (isStopping || (this.#state === 'finishing' && ![...executing].some(isWanted)))) {
       this.#abort(() => true, lostError(this.#host.run.absolute))
       this.#releaseNested()

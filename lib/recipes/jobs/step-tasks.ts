@@ -47,6 +47,7 @@ interface TaskListener {
 
 export class StepTasks {
   readonly executing = new Map<Task, Execution>()
+  readonly #executingByName = new Map<string, StepExecution>()
   /** The steps that wait for their note or for the archive, by name. They become due again afterwards. */
   readonly preparing = new Map<string, Task>()
   /** The steps in backoff, by name. */
@@ -80,6 +81,16 @@ export class StepTasks {
 
   get hasUnreported(): boolean {
     return this.#unreported.size > 0
+  }
+
+  /** Whether a step is executing that has not been aborted. */
+  get hasHealthyExecution(): boolean {
+    for (const { own } of this.executing.values()) if (!own.isAborted) return true
+    return false
+  }
+
+  findExecution(name: string | undefined): StepExecution | undefined {
+    return name === undefined ? undefined : this.#executingByName.get(name)
   }
 
   /** Adds a new call. `now` is the time on the log's clock. */
@@ -176,6 +187,7 @@ export class StepTasks {
     task.isNoted = false
     task.isArchived = false
     this.executing.set(task, execution)
+    this.#executingByName.set(task.call.name, execution.own)
     void execution.own.perform(host, task.call.name, task.fn).then((outcome) => this.#settle(task, execution, outcome))
     this.#claimBackoff(execution)
   }
@@ -207,6 +219,7 @@ export class StepTasks {
   #settle(task: Task, execution: Execution, outcome: StepOutcome): void {
     if (this.executing.get(task) !== execution) return
     this.executing.delete(task)
+    this.#executingByName.delete(task.call.name)
     execution.cancelLimit?.()
     const { run } = this.#host
     const isInterrupted = execution.own.isInterrupted || this.#host.wasInterrupted()

@@ -203,6 +203,31 @@ for (const trouble of ['a crash', 'a throw', 'a deploy', 'its own attempts'])
     { size: 3, differences: { '0.4.0': 'delivers later results before it starts the step' } },
   )
 
+for (const [helper, fanOut] of Object.entries(fanOuts)) {
+  add(`${helper} in a worker that closes`, 'a,b,c,deployed', async (s) => {
+    const fn: JobFunction = async (_, run) => {
+      const send = async (item: string): Promise<void> => {
+        await s.act(run, item, { a: 500, b: 600, c: 3000 }[item])
+        await run.step(`log ${item}`, () => {})
+      }
+      await fanOut([...'abc'], send).catch(s.log)
+    }
+    await s.deploy(await s.start(fn), fn)
+    await s.finish()
+  })
+  if (helper === 'p-map') differs('0.4.0', 'takes calls that are a microtask apart for nested calls')
+}
+
+add('a step beside a nested wait in a worker that closes', 'mail,deployed,go', async (s) => {
+  const fn: JobFunction = async (_, run) =>
+    (await Promise.all([run.step('outer', () => run.waitFor('go')), s.act(run, 'mail', 3000)]))[0]
+  await s.deploy(await s.start(fn), fn)
+  await s.send('go')
+  await s.finish()
+})
+differs('0.3.0', 'discards the result of the running step')
+differs('0.4.0', 'discards the results of all running steps when it releases a nested call')
+
 const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
   'catch()': (step) => step.catch(() => {}),
   'then().catch()': (step) => step.then(() => {}).catch(() => {}),
