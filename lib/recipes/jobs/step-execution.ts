@@ -7,6 +7,7 @@ import { inContext } from '../../base/ambient.ts'
 import { absolutePath } from '../common/paths.ts'
 import { valueBytesMax } from './jobs-tree.ts'
 import { labelOf } from './step-errors.ts'
+import { registerStepSignal } from './step-handover.ts'
 import type { StepHost } from './step-host.ts'
 
 /** The argument of a step's function. */
@@ -76,10 +77,6 @@ export class StepExecution {
     return this.#abort !== undefined
   }
 
-  hasSignal(signal: AbortSignal | undefined): boolean {
-    return signal !== undefined && signal === this.#controller?.signal
-  }
-
   abort(reason: unknown): void {
     this.#abort ??= { reason }
     if (this.#abortSignal === undefined) return
@@ -87,10 +84,11 @@ export class StepExecution {
     this.#abortSignal(this.#abort.reason)
   }
 
-  #getSignal(): AbortSignal {
+  #getSignal(run: object): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController()
       this.#abortSignal = inContext((reason) => this.#controller?.abort(reason))
+      registerStepSignal(this.#controller.signal, run)
       setMaxListeners(0, this.#controller.signal)
       if (this.#abort !== undefined) this.abort(this.#abort.reason)
     }
@@ -108,7 +106,7 @@ export class StepExecution {
         operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
       }
     }
-    this.step = new StepArgument(`${run.key}-${name}`, write, () => this.#getSignal())
+    this.step = new StepArgument(`${run.key}-${name}`, write, () => this.#getSignal(run))
     let result: unknown
     try {
       result = await fn(this.step)

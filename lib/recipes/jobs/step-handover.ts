@@ -1,30 +1,52 @@
-/** Connects a `submit` with `replace` to the run of the same job in the same client (core/jobs/step-handover.ts). */
+/** Connects a `submit` with `replace` to the run that calls it, if it replaces that run's job (core/jobs/step-handover.ts). */
 import { recordIn, withValueOf } from '../../core/jobs/records.ts'
 import { rulesAt } from '../../core/jobs/rules.ts'
-import type { Handover } from '../../core/jobs/step-records.ts'
-import type { RecipeContext } from '../common/context.ts'
+import { type Handover, keyIn } from '../../core/jobs/step-records.ts'
+import { hasCode, type RecipeContext, readNode, retryAcrossSessions } from '../common/context.ts'
 import { lostError } from '../locks/held.ts'
+import type { StepHost } from './step-host.ts'
+import { currentScope } from './step-scope.ts'
 
 interface Replaceable {
   /** Holds the run still until `endReplacement`, so that the events that it has read cannot change. */
-  beginReplacement(signal: AbortSignal | undefined): Handover
+  beginReplacement(hasStepSignal: boolean): Handover
   /** `outcome` is undefined if the submission has failed. */
   endReplacement(outcome: string | undefined): void
 }
 
-/** The runs with steps in each client, by the path of their job. */
-const runsOf = new WeakMap<object, Map<string, Replaceable>>()
+/** The active runs with steps, by their handles. */
+const runs = new WeakMap<object, { readonly host: StepHost; readonly runner: Replaceable }>()
+/** A step's signal identifies its run even without an async context. */
+const runsBySignal = new WeakMap<AbortSignal, object>()
 
 /** Registers a run, and returns a function that unregisters it. */
-export function registerRun({ owner }: RecipeContext, job: string, run: Replaceable): () => void {
-  const runs = runsOf.get(owner) ?? new Map<string, Replaceable>()
-  runsOf.set(owner, runs.set(job, run))
-  return () => {
-    if (runs.get(job) === run) runs.delete(job)
+export function registerRun(host: StepHost, runner: Replaceable): () => void {
+  runs.set(host.run, { host, runner })
+  return () => runs.delete(host.run)
+}
+
+export function registerStepSignal(signal: AbortSignal, run: object): void {
+  runsBySignal.set(signal, run)
+}
+
+/** Whether another client sees the run's job. It may belong to another ensemble, which has a job with the same path. */
+async function seesJob(
+  context: RecipeContext,
+  { job, run }: StepHost,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  try {
+    return await retryAcrossSessions(context, async (session) => {
+      await session.sync('/', { signal })
+      return keyIn((await readNode(session, job, { signal }))?.data) === run.key
+    })
+  } catch (error) {
+    if (hasCode(error, 'COORD_NO_AUTH')) return false
+    throw error
   }
 }
 
-/** Calls `submit` with the job's new data. If this client is running the job, the data includes the handover. */
+/** Calls `submit` with the job's new data. If the caller is the job itself, the data includes the handover. */
 export async function submitReplacement<T extends { readonly outcome: string }>(
   context: RecipeContext,
   job: string,
@@ -32,15 +54,20 @@ export async function submitReplacement<T extends { readonly outcome: string }>(
   signal: AbortSignal | undefined,
   submit: (data: Uint8Array) => Promise<T>,
 ): Promise<T> {
-  const run = runsOf.get(context.owner)?.get(job)
-  if (run === undefined || !rulesAt(context.session.level).carriesEventsOver) return submit(data)
-  const handover = run.beginReplacement(signal)
+  const signalOwner = signal && runsBySignal.get(signal)
+  const handle = signalOwner ?? currentScope()?.run
+  const caller = handle && runs.get(handle)
+  if (caller?.host.job !== job || !rulesAt(context.session.level).carriesEventsOver) return submit(data)
+  const { host, runner } = caller
+  const handover = runner.beginReplacement(signalOwner !== undefined)
   let submitted: T | undefined
   try {
+    if (host.context.rootOwner !== context.rootOwner && !(await seesJob(context, host, signal)))
+      return await submit(data)
     submitted = await submit(withValueOf(data, { handover, ...recordIn(data) }))
     if (submitted.outcome === 'lost') throw lostError(job)
     return submitted
   } finally {
-    run.endReplacement(submitted?.outcome)
+    runner.endReplacement(submitted?.outcome)
   }
 }

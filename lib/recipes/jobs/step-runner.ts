@@ -212,16 +212,15 @@ export class StepRunner {
     this.#wake()
   }
 
-  beginReplacement(signal: AbortSignal | undefined): Handover {
+  beginReplacement(hasStepSignal: boolean): Handover {
     const { events, turn } = this.#calls
-    if (!this.#isInsideStep) {
+    if (!hasStepSignal && !this.#isInsideStep) {
       events.noteProgress(turn)
       events.confirm()
     }
     this.#holds += 1
     this.#replacements += 1
-    const isOwn = [...this.#tasks.executing.values()].some(({ own }) => own.hasSignal(signal)) || undefined
-    return { key: this.#host.run.key, read: events.read, isOwn }
+    return { key: this.#host.run.key, read: events.read, isOwn: hasStepSignal || undefined }
   }
 
   endReplacement(outcome: string | undefined): void {
@@ -432,8 +431,8 @@ export class StepRunner {
 
   /** Performs the run's reads and writes, one at a time, until the run ends. Never rejects. */
   async #drive(): Promise<void> {
-    const { context, session, job } = this.#host
-    const unregister = registerRun(context, job, this)
+    const { context, session } = this.#host
+    const unregister = registerRun(this.#host, this)
     for (let failures = 0; this.#state !== 'ended'; ) {
       try {
         if (this.#journal.isStale) await this.#journal.read(session)

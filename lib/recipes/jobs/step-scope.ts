@@ -23,3 +23,27 @@ function inScope<T>(scope: Scope, act: () => T): T {
 /** Binds a step's function to its scope, and to the application's current async context. */
 export const bindStep = <A>(scope: Scope, fn: (argument: A) => unknown): ((argument: A) => unknown) =>
   inContext((argument: A) => inScope(scope, () => fn(argument)))
+
+/** The run whose function was called without a scope, until that function first awaits. */
+let unscoped: object | undefined
+
+/** Calls a job function, in the run's scope if the job has a history or the process already uses steps. */
+export function callJobFunction<T>(run: object, hasHistory: boolean, fn: () => T): T {
+  if (hasHistory || storage !== undefined) return inScope({ run }, fn)
+  unscoped = run
+  try {
+    // A context of its own keeps `enterRunScope` from affecting the caller.
+    return inContext(fn)()
+  } finally {
+    unscoped = undefined
+  }
+}
+
+/**
+ * Gives the first job function that uses steps its scope. After an `await`, the function shares its context with
+ * unrelated code, so only its steps get a scope.
+ */
+export function enterRunScope(run: object): void {
+  storage ??= createContextStorage()
+  if (unscoped === run) storage.enterWith({ run })
+}

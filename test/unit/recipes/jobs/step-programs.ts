@@ -228,6 +228,39 @@ add('a step beside a nested wait in a worker that closes', 'mail,deployed,go', a
 differs('0.3.0', 'discards the result of the running step')
 differs('0.4.0', 'discards the results of all running steps when it releases a nested call')
 
+add('an edit of a running job that has been approved', 'unapproved', async (s) => {
+  await s.start(async (_, run) => {
+    await run.step('scan', () => s.ensemble.sleep(2000))
+    return (await run.waitFor('approval', { timeoutMs: 1000 })) ?? 'unapproved'
+  })
+  await s.send('approval')
+  await s.ensemble.until(s.replace(9000))
+  await s.finish()
+})
+differs('0.4.0', 'takes every caller in the client for the job itself')
+
+for (const place of ['in a step', 'after a step', 'through a namespace', 'through another member']) {
+  add(
+    `an unread event of a job that replaces itself ${place}`,
+    'cancel',
+    async (s) => {
+      const other = place === 'through a namespace' ? s.coord.namespace('/') : s.ensemble.coords[1]
+      const renew = (): Promise<void> =>
+        s.replace(2, undefined, place.startsWith('through') ? other?.jobs('orders') : s.jobs)
+      await s.start(async (round, run) => {
+        if (round === 2) return run.waitFor('cancel', { timeoutMs: 100 })
+        await run.step('invoice', () => s.ensemble.sleep(1000))
+        return place === 'after a step' ? renew() : run.step('renew', () => s.ensemble.sleep(10).then(renew))
+      })
+      await s.send('cancel')
+      await s.finish()
+    },
+    { size: 3 },
+  )
+  differs('0.3.0', 'carries no event over')
+  if (place.startsWith('through')) differs('0.4.0', "recognizes only the worker's own client")
+}
+
 const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
   'catch()': (step) => step.catch(() => {}),
   'then().catch()': (step) => step.then(() => {}).catch(() => {}),
