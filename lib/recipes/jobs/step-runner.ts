@@ -167,7 +167,7 @@ export class StepRunner {
   }
 
   /**
-   * Treats a progress report as part of the function's turn. The job is not suspended meanwhile, and no outcome is
+   * Treats an awaited report as part of the function's turn. The job is not suspended meanwhile, and no outcome is
    * delivered, because the order of the function's calls would then depend on how long the report takes.
    */
   includeReport(report: Promise<unknown>): void {

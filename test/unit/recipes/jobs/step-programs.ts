@@ -261,6 +261,68 @@ for (const place of ['in a step', 'after a step', 'through a namespace', 'throug
   if (place.startsWith('through')) differs('0.4.0', "recognizes only the worker's own client")
 }
 
+add(
+  'overlapping reports',
+  '40,at most one write each',
+  (s) =>
+    s.complete(async (_, run) => {
+      const before = await s.coord.topic('/position').publish(0)
+      await Promise.all(
+        Array.from({ length: 40 }, (_, index) => s.ensemble.sleep(index).then(() => run.report(index + 1))),
+      )
+      const writes = (await s.coord.topic('/position').publish(0)) - before
+      return [(await s.job.status())?.report, writes <= 40 ? 'at most one write each' : `${writes} writes`]
+    }),
+  { size: 3 },
+)
+for (const release of ['0.3.0', '0.4.0']) differs(release, 'retries each report against all the others')
+
+add(
+  'reports that outlive the job function',
+  'done',
+  async (s) => {
+    await s.complete((_, run) => {
+      for (const percent of [98, 99, 100]) run.report(percent).catch(s.log)
+      return 'done'
+    })
+    await s.ensemble.advance(1000)
+  },
+  { size: 3 },
+)
+for (const release of ['0.3.0', '0.4.0']) differs(release, 'rejects them')
+
+add(
+  'reports that outlive a task function',
+  'done',
+  async (s) => {
+    const tasks = s.coord.workers('/tasks')
+    const fn = (_: unknown, run: { report(value: number): Promise<void> }): void => {
+      for (const percent of [98, 99, 100]) run.report(percent).catch(s.log)
+      s.log('done')
+    }
+    await s.ensemble.until(tasks.work(fn).then(() => tasks.submit(1)))
+    await s.ensemble.advance(5000)
+  },
+  { size: 3 },
+)
+for (const release of ['0.3.0', '0.4.0']) differs(release, 'rejects them')
+
+add(
+  'a timer that reports progress beside the steps',
+  'a,b,in time',
+  (s) =>
+    s.complete(async (_, run) => {
+      let ticks = 0
+      void (async () => {
+        for (; ticks < 60; ticks += 1) await s.ensemble.sleep(1).then(() => void run.report(ticks).catch(() => {}))
+      })()
+      for (const name of ['a', 'b']) await s.act(run, name, 5)
+      return ticks < 60 ? 'in time' : 'late'
+    }),
+  { size: 3 },
+)
+differs('0.4.0', 'delivers no result while any report is in flight')
+
 const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
   'catch()': (step) => step.catch(() => {}),
   'then().catch()': (step) => step.then(() => {}).catch(() => {}),
