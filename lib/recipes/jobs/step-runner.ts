@@ -306,7 +306,7 @@ export class StepRunner {
       const { id } = start.call
       if (!this.#calls.open.has(id) || this.#journal.find(id) !== undefined) continue
       const isStep = 'fn' in start
-      if (this.#state === 'stopping' || (isStep && this.#host.isClosing()) || !this.#host.run.held) {
+      if (this.#state === 'stopping' || (isStep && this.#isHeldBack(start.call)) || !this.#host.run.held) {
         this.#due.push(start)
         continue
       }
@@ -320,6 +320,12 @@ export class StepRunner {
     }
     if (this.#writer.size > 0) this.#wake()
     if (executing.size > 0) this.#limitFunction(false)
+  }
+
+  /** A run that is about to end starts only the steps that its executing steps need. */
+  #isHeldBack({ isNested, awaitedIn }: Call): boolean {
+    if (!this.#host.isClosing()) return false
+    return !((isNested || awaitedIn === 'step') && this.#tasks.hasHealthyExecution)
   }
 
   async #submit(step: string, child: ChildJob): Promise<void> {

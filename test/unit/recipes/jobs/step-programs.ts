@@ -323,6 +323,17 @@ add(
 )
 differs('0.4.0', 'delivers no result while any report is in flight')
 
+add('nested steps in a worker that closes', 'outer,a,b,deployed', async (s) => {
+  const fn: JobFunction = (_, run) =>
+    run.step('outer', async () => {
+      s.log('outer')
+      for (const name of ['a', 'b']) await s.act(run, name, 300)
+    })
+  await s.deploy(await s.start(fn), fn)
+  await s.finish()
+})
+differs('0.4.0', 'starts no nested step in a closing worker')
+
 const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
   'catch()': (step) => step.catch(() => {}),
   'then().catch()': (step) => step.then(() => {}).catch(() => {}),
