@@ -1,4 +1,5 @@
 /** The interface between a job's run (job-run.ts) and its step runner. */
+import type { CoordError } from '../../base/errors.ts'
 import type { ChildRequest } from '../../core/jobs/step-records.ts'
 import type { RecipeContext, RecipeSession } from '../common/context.ts'
 import type { EndOutcome } from './job-writes.ts'
@@ -26,6 +27,7 @@ export interface StepHost {
   /** The id of the worker that runs the job. */
   readonly worker: string
   readonly run: {
+    readonly id: string
     readonly key: string
     readonly held: boolean
     readonly absolute: string
@@ -35,6 +37,7 @@ export interface StepHost {
     readonly failures: number
     readonly timeout: Error | undefined
     retryInMs: number | undefined
+    timeOut(error: CoordError): void
   }
   /** The path, czxid and data version of the job's node. */
   readonly job: string
@@ -44,6 +47,8 @@ export interface StepHost {
   readonly assignedAt: number | undefined
   /** The worker's `attempts`. */
   readonly attempts: number
+  /** The worker's `timeoutMs`, which applies to each step. */
+  readonly timeoutMs: number | undefined
   /** The error of the job's last failure before this run. */
   readonly lastError: string | undefined
   resetFailures(): void
@@ -52,8 +57,6 @@ export interface StepHost {
   /** Whether the job function has observed that the run was aborted. A step may then have returned early. */
   wasInterrupted(): boolean
   isClosing(): boolean
-  /** Starts the worker's `timeoutMs` for one step, and returns a function that cancels it. */
-  limitStep(): (() => void) | undefined
   /** Waits until the archive has every acknowledged write. Returns undefined if no wait is needed. */
   waitForArchive(): Promise<void> | undefined
   /** Stops the job function's own time limit while it waits, and restarts the limit afterwards. */

@@ -322,9 +322,10 @@ export class StepRunner {
     if (executing.size > 0) this.#limitFunction(false)
   }
 
-  /** A run that is about to end starts only the steps that its executing steps need. */
-  #isHeldBack({ isNested, awaitedIn }: Call): boolean {
-    if (!this.#host.isClosing()) return false
+  /** A run whose worker is closing, or that has an overdue step, starts only the steps that its executing steps need. */
+  #isHeldBack({ isNested, awaitedIn, parent }: Call): boolean {
+    if (!this.#host.isClosing() && this.#tasks.overdue.size === 0) return false
+    if (this.#tasks.findExecution(parent)?.isAborted === true) return true
     return !((isNested || awaitedIn === 'step') && this.#tasks.hasHealthyExecution)
   }
 
@@ -389,10 +390,11 @@ export class StepRunner {
   }
 
   #abort(isUnwanted: (task: Task) => boolean, reason: unknown): void {
-    for (const [task, { own, cancelLimit }] of this.#tasks.executing) {
-      if (own.isAborted || !isUnwanted(task)) continue
+    for (const [task, { own, limit }] of this.#tasks.executing) {
+      if (!isUnwanted(task) || (own.isAborted && !this.#tasks.overdue.has(task))) continue
       // The loser of a race must not time out a run that already has its result.
-      cancelLimit?.()
+      limit?.cancel()
+      this.#tasks.overdue.delete(task)
       own.abort(reason)
       this.#abandonAt = this.#host.context.clock.now() + settleMs
     }
@@ -503,8 +505,7 @@ export class StepRunner {
 
   /** A step with its own time limit stops the function's limit. */
   #limitFunction(isLingering: boolean): void {
-    const [execution] = this.#tasks.executing.values()
-    this.#host.setWaiting(isLingering || execution?.cancelLimit !== undefined)
+    this.#host.setWaiting(isLingering || (this.#tasks.executing.size > 0 && this.#host.timeoutMs !== undefined))
   }
 
   /** Decides what a run does that has nothing to deliver or to write: wait in memory, suspend the job, or end. */
@@ -545,6 +546,7 @@ export class StepRunner {
     const { executing } = this.#tasks
     const now = this.#host.context.clock.now()
     const isStopping = this.#state === 'stopping'
+    this.#tasks.timeOutRun()
     const isWanted = ([{ call }, { own }]: [Task, { readonly own: { isAborted: boolean } }]): boolean =>
       (!call.isNested || call.isBackground) && !own.isAborted
     if (this.#nested.size > 0 && (isStopping || (this.#state === 'finishing' && ![...executing].some(isWanted)))) {

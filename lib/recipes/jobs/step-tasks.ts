@@ -6,6 +6,8 @@
 import { isBudgetError } from '../../base/budget-error.ts'
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
 import { CoordError } from '../../base/errors.ts'
+import type { Timer } from '../../ports/clock.ts'
+import { timeoutError } from '../workers/assigned-run.ts'
 import { backoffAfter } from './jobs-tree.ts'
 import type { StepAttempts } from './step-attempts.ts'
 import type { Call, StepCalls } from './step-calls.ts'
@@ -27,7 +29,9 @@ export interface Task {
 
 interface Execution {
   readonly own: StepExecution
-  readonly cancelLimit: (() => void) | undefined
+  readonly limit: Timer | undefined
+  /** Set once the execution has exceeded its limit. */
+  timeout?: CoordError
   /** `run.retryInMs` when the execution started. A different value was set by the step, and applies only to it. */
   readonly retryInMs: number | undefined
   readonly turn: number
@@ -50,6 +54,8 @@ export class StepTasks {
   readonly #executingByName = new Map<string, StepExecution>()
   /** The steps that wait for their note or for the archive, by name. They become due again afterwards. */
   readonly preparing = new Map<string, Task>()
+  /** The executions that have exceeded their limit but not ended, and whose outcomes are still needed. */
+  readonly overdue = new Map<Task, CoordError>()
   /** The steps in backoff, by name. */
   readonly delayed = new Map<string, Task>()
   /** The number of executions that followed a failure in the same run. */
@@ -183,13 +189,31 @@ export class StepTasks {
   #execute(task: Task): void {
     const host = this.#host
     const { retryInMs } = host.run
-    const execution = { own: new StepExecution(), cancelLimit: host.limitStep(), retryInMs, turn: this.#calls.turn }
+    const { timeoutMs: ms } = host
+    const limit =
+      ms === undefined ? undefined : host.context.clock.setTimer(ms, () => this.#timeOut(task, execution, ms))
+    const execution: Execution = { own: new StepExecution(), limit, retryInMs, turn: this.#calls.turn }
     task.isNoted = false
     task.isArchived = false
     this.executing.set(task, execution)
     this.#executingByName.set(task.call.name, execution.own)
     void execution.own.perform(host, task.call.name, task.fn).then((outcome) => this.#settle(task, execution, outcome))
     this.#claimBackoff(execution)
+  }
+
+  #timeOut(task: Task, execution: Execution, ms: number): void {
+    const { run, root } = this.#host
+    execution.timeout = timeoutError(`${run.id} of ${root}`, ms)
+    this.overdue.set(task, execution.timeout)
+    execution.own.abort(execution.timeout)
+    this.timeOutRun()
+    this.#listener.onChange()
+  }
+
+  /** Aborts `run.signal`, which an overdue step may use instead of its own, once that interrupts no healthy step. */
+  timeOutRun(): void {
+    const [timeout] = this.overdue.values()
+    if (timeout !== undefined && !this.hasHealthyExecution) this.#host.run.timeOut(timeout)
   }
 
   /** Moves a changed `run.retryInMs` to the step that has changed it. */
@@ -204,7 +228,7 @@ export class StepTasks {
   #takeBackoffMs(execution: Execution): number | undefined {
     const { run } = this.#host
     // After the function has settled, `run.retryInMs` applies to the job.
-    const isAbandoned = execution.own.isAborted && run.timeout === undefined
+    const isAbandoned = execution.own.isAborted && execution.timeout === undefined
     const { step } = execution.own
     if (step?.retryInMs === undefined && !isAbandoned) this.#claimBackoff(execution)
     const shared = run.retryInMs
@@ -220,7 +244,8 @@ export class StepTasks {
     if (this.executing.get(task) !== execution) return
     this.executing.delete(task)
     this.#executingByName.delete(task.call.name)
-    execution.cancelLimit?.()
+    this.overdue.delete(task)
+    execution.limit?.cancel()
     const { run } = this.#host
     const isInterrupted = execution.own.isInterrupted || this.#host.wasInterrupted()
     const ranAlone = this.executing.size === 0 && execution.turn === this.#calls.turn && !execution.own.isAborted
@@ -228,7 +253,7 @@ export class StepTasks {
     const fail = (error: unknown, isFinal = false): void => this.#fail(task, execution, error, isFinal)
     if ('value' in outcome && !isInterrupted)
       this.#writer.add({ record: { kind: 'step', name: task.call.name }, ...outcome, onRejected: fail })
-    else if (run.timeout !== undefined) fail(run.timeout)
+    else if (execution.timeout !== undefined) fail(execution.timeout)
     // A shutdown, a cancellation or the end of the job function is not the step's failure.
     else if ('error' in outcome && !isInterrupted && (outcome.isFinal === true || run.held))
       fail(outcome.error, outcome.isFinal)

@@ -364,3 +364,41 @@ for (const [wrapper, wrap] of Object.entries(wrappers)) {
   )
   differs('0.3.0', 'has no step.signal')
 }
+
+for (const holder of ['step', 'run'] as const) {
+  add(`a timeout beside a healthy step, with ${holder}.signal`, 'charging,charged,updated', (s) => {
+    let updates = 0
+    return s.complete(
+      async (_, run) => {
+        const call = (name: string, ms: () => number, attempts?: number): Promise<void> =>
+          run.step(
+            name,
+            (step) => s.request(ms(), { step, run }[holder].signal ?? run.signal).then(() => s.log(name)),
+            { attempts },
+          )
+        await Promise.all([
+          call('updated', () => (++updates === 1 ? 1e9 : 500)),
+          run
+            .step('check', () => s.ensemble.sleep(4900))
+            .then(() => call('charged', () => s.log('charging') ?? 300, 1)),
+        ])
+      },
+      { timeoutMs: 5000 },
+    )
+  })
+  differs('0.3.0', 'limits the whole run, and repeats the interrupted charge')
+  differs('0.4.0', 'charges the timeout to every running step')
+}
+
+add('a step that exceeds its limit beside an endless series of steps', 'timed out', (s) =>
+  s.complete(
+    (_, run) => {
+      const poll = async (): Promise<void> => {
+        for (let index = 0; ; index += 1) await run.step(`poll ${index}`, () => s.ensemble.sleep(700))
+      }
+      return Promise.race([poll(), run.step('hang', () => s.request(1e9, run.signal)).catch(() => 'timed out')])
+    },
+    { timeoutMs: 2000, attempts: 2 },
+  ),
+)
+differs('0.3.0', 'does not count a timeout as an attempt of the step')
