@@ -527,6 +527,10 @@ export class StepRunner {
       const hasReturned = 'value' in (this.#settlement as Settlement)
       if (!hasReturned || [...this.#tasks.delayed.values()].every(({ call }) => !call.isBackground)) return this.#end()
     } else if (!this.#calls.isBlocked) return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
+    if (this.#tasks.hasImminentRetry && !this.#host.isClosing()) {
+      this.#limitFunction(true)
+      return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
+    }
     if (this.#tasks.hasUnreported) {
       const { error, failures } = this.#tasks.takeUnreported()
       this.#planRetry(failures)

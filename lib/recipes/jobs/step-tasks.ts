@@ -49,6 +49,8 @@ interface TaskListener {
   onOverBudget(error: unknown): void
 }
 
+const imminentMs = 1000
+
 export class StepTasks {
   readonly executing = new Map<Task, Execution>()
   readonly #executingByName = new Map<string, StepExecution>()
@@ -69,6 +71,8 @@ export class StepTasks {
   readonly #listener: TaskListener
   /** The ends of the backoffs, on the local clock. */
   readonly #backoffs = new DeadlineQueue()
+  /** The subset of `#backoffs` that earlier runs have started. */
+  readonly #inheritedBackoffs = new DeadlineQueue()
   /** The failures that the worker has not emitted yet, by step. */
   readonly #unreported = new Map<string, Failure>()
 
@@ -83,6 +87,14 @@ export class StepTasks {
   /** The time until the earliest backoff ends, or infinity. */
   get leftMs(): number {
     return (this.#backoffs.nextAt ?? Number.POSITIVE_INFINITY) - this.#host.context.clock.now()
+  }
+
+  /**
+   * Whether a backoff ends too soon to be worth a replay. The backoffs that this run has started do not count, so that
+   * failing steps cannot keep the worker's slot forever.
+   */
+  get hasImminentRetry(): boolean {
+    return (this.#inheritedBackoffs.nextAt ?? Number.POSITIVE_INFINITY) <= this.#host.context.clock.now() + imminentMs
   }
 
   get hasUnreported(): boolean {
@@ -104,7 +116,7 @@ export class StepTasks {
     const { name } = task.call
     if (task.attempts === undefined) this.#attempts.chargeCrash(name)
     const { dueAt = now } = this.#attempts.of(name)
-    if (dueAt > now) this.#delay(task, dueAt - now)
+    if (dueAt > now) this.#inheritedBackoffs.schedule(name, this.#delay(task, dueAt - now))
     else this.#listener.onDue(task)
   }
 
@@ -115,6 +127,7 @@ export class StepTasks {
     for (let name = this.#backoffs.take(now); name !== undefined; name = this.#backoffs.take(now)) {
       const task = this.delayed.get(name) as Task
       this.delayed.delete(name)
+      this.#inheritedBackoffs.cancel(name)
       this.restarts += 1
       this.#report(name)
       this.#listener.onDue(task)
@@ -156,6 +169,7 @@ export class StepTasks {
     this.preparing.delete(name)
     this.delayed.delete(name)
     this.#backoffs.cancel(name)
+    this.#inheritedBackoffs.cancel(name)
   }
 
   /** Stops waiting for an execution that ignores its signal. */
@@ -290,8 +304,11 @@ export class StepTasks {
     this.#writer.add({ record, value: encodeError(error) })
   }
 
-  #delay(task: Task, ms: number): void {
+  /** Returns the end of the backoff. */
+  #delay(task: Task, ms: number): number {
+    const dueAt = this.#host.context.clock.now() + ms
     this.delayed.set(task.call.name, task)
-    this.#backoffs.schedule(task.call.name, this.#host.context.clock.now() + ms)
+    this.#backoffs.schedule(task.call.name, dueAt)
+    return dueAt
   }
 }

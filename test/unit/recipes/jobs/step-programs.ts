@@ -402,3 +402,15 @@ add('a step that exceeds its limit beside an endless series of steps', 'timed ou
   ),
 )
 differs('0.3.0', 'does not count a timeout as an attempt of the step')
+
+add('staggered failures of 20 parallel steps', 'few runs', (s) => {
+  let runs = 0
+  const push = (index: number): Promise<void> =>
+    s.ensemble.sleep(runs === 1 ? 30 * index : 2).then(() => s.failFirst(`${index}`, 3))
+  return s.complete(async (_, run) => {
+    runs += 1
+    await Promise.all(Array.from({ length: 20 }, (_, index) => run.step(`${index}`, () => push(index))))
+    return runs <= 5 ? 'few runs' : `${runs} runs`
+  })
+})
+differs('0.4.0', 'replays the job for each failure')
