@@ -32,6 +32,7 @@ export interface Call {
   eventAt?: number
   /** The position of the call's failure, once it has been delivered. */
   failedAt?: number
+  failures?: number | undefined
 }
 
 /** The failures that `retry()` ignores, so that their steps run again. */
@@ -92,6 +93,11 @@ export class StepCalls {
   /** Returns the position of the failure for which this error was delivered. */
   positionOf(error: unknown): number | undefined {
     return this.#failedCalls.get(error as object)?.failedAt
+  }
+
+  /** Returns the number of attempts of the step for which this error was delivered. */
+  failuresOf(error: unknown): number | undefined {
+    return this.#failedCalls.get(error as object)?.failures
   }
 
   /** Returns the name of the call that was rejected with this error, if `retry()` would not run it again. */
@@ -180,6 +186,7 @@ export class StepCalls {
     if (entry.error !== undefined) {
       const error = buildStepError(entry)
       call.failedAt = position
+      call.failures = entry.failures
       this.#unhandled.add(position)
       this.#failedCalls.set(error, call)
       if (call.isAwaited) this.#awaitedFailures.push(position)

@@ -71,6 +71,8 @@ const infinite = Number.POSITIVE_INFINITY
 export class StepRunner {
   /** Set if the run ends because of a step's failure. */
   retry: StepRetry | undefined
+  /** The number of attempts of the step whose last failure the job function has thrown. */
+  finalFailures = 0
   readonly #host: StepHost
   readonly #journal: StepJournal
   readonly #calls: StepCalls
@@ -196,6 +198,7 @@ export class StepRunner {
     if (this.#calls.positionOf(error) === undefined) return
     // Another attempt would only replay the recorded failure.
     this.#host.run.retryInMs ??= Number.POSITIVE_INFINITY
+    this.finalFailures = this.#calls.failuresOf(error) ?? 0
     const handled = this.#calls.findHandled(error)
     if (handled !== undefined)
       error.message += ` (other steps have started since, so only retry({ step: ${labelOf(handled)} }) runs it again)`

@@ -143,7 +143,7 @@ export class StepTasks {
   start(task: Task): void {
     const { name } = task.call
     const { failures, error } = this.#attempts.of(name)
-    if (failures >= this.#limitOf(task)) this.#recordFailure(task, new CoordError('COORD_JOB_FAILED', error))
+    if (failures >= this.#limitOf(task)) this.#recordFailure(task, new CoordError('COORD_JOB_FAILED', error), failures)
     else if (task.isNoted !== true && this.#attempts.needsNote(name, task.attempts !== undefined))
       this.#attempts.noteStart(name, this.#prepare(task, 'isNoted'))
     else {
@@ -289,7 +289,7 @@ export class StepTasks {
     // The recorded failure of an inner step would only be replayed by another attempt.
     const isInner = this.#calls.positionOf(error) !== undefined
     if (isFinal || isEndless || isInner || failures >= this.#limitOf(task)) {
-      this.#recordFailure(task, error)
+      this.#recordFailure(task, error, this.#calls.failuresOf(error) ?? failures)
       if (!task.call.isAwaited && !isTimeout) this.#host.onStepFailed(error, failures)
       return
     }
@@ -299,8 +299,14 @@ export class StepTasks {
     })
   }
 
-  #recordFailure({ call: { name } }: Task, error: unknown): void {
-    const record = { kind: 'step', name, error: describeStepError(error), of: this.#calls.positionOf(error) } as const
+  #recordFailure({ call: { name } }: Task, error: unknown, failures: number): void {
+    const record = {
+      kind: 'step',
+      name,
+      error: describeStepError(error),
+      of: this.#calls.positionOf(error),
+      failures,
+    } as const
     this.#writer.add({ record, value: encodeError(error) })
   }
 

@@ -414,3 +414,21 @@ add('staggered failures of 20 parallel steps', 'few runs', (s) => {
   })
 })
 differs('0.4.0', 'replays the job for each failure')
+
+for (const ending of ['at once', 'after a sleep']) {
+  add(`the numbers of a step's attempts, if the job fails ${ending}`, '1 false,2 false,3 true,3', async (s) => {
+    const worker = await s.start(
+      async (_, run) => {
+        await run.sleep('day', 1000)
+        await run
+          .step('send', () => s.failFirst('mail', 9))
+          .finally(() => ending === 'at once' || run.sleep('undo', 10))
+      },
+      { attempts: 3 },
+    )
+    worker.on('failed', (_error, _id, attempt, isPermanent) => s.log(`${attempt} ${isPermanent}`))
+    await s.ensemble.advance(10_000)
+    s.log((await s.ensemble.until(s.job.status()))?.failures)
+  })
+  for (const release of ['0.3.0', '0.4.0']) differs(release, 'reports the last attempt as the first')
+}
