@@ -40,7 +40,7 @@ import type { Step } from './step-execution.ts'
 import { registerRun } from './step-handover.ts'
 import type { ChildJob, Ending, Settlement, StepHost } from './step-host.ts'
 import { encodeStepName, idOf, type StepJournal } from './step-journal.ts'
-import { bindStep, currentScope } from './step-scope.ts'
+import { bindScope, currentScope } from './step-scope.ts'
 import { lingerMs, StepSlot } from './step-slot.ts'
 import { StepTasks, type Task } from './step-tasks.ts'
 import { StepWaits, type Wait } from './step-waits.ts'
@@ -134,7 +134,7 @@ export class StepRunner {
     const id = idOf({ kind: 'step', name })
     const attempts = this.#journal.find(id) === undefined ? readAttempts() : undefined
     return this.#call(id, name, this.#host.context.codec, (call) =>
-      this.#tasks.add({ call, fn: bindStep({ run: this.#host.run, step: name }, fn), attempts }, this.#waits.now),
+      this.#tasks.add({ call, fn, inScope: bindScope({ run: this.#host.run, step: name }), attempts }, this.#waits.now),
     )
   }
 

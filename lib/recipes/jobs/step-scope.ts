@@ -20,9 +20,10 @@ function inScope<T>(scope: Scope, act: () => T): T {
   return storage.run(scope, act)
 }
 
-/** Binds a step's function to its scope, and to the application's current async context. */
-export const bindStep = <A>(scope: Scope, fn: (argument: A) => unknown): ((argument: A) => unknown) =>
-  inContext((argument: A) => inScope(scope, () => fn(argument)))
+export type ScopedCaller = <T>(act: () => T) => T
+
+/** Returns a function that calls its argument in this scope, and in the application's current async context. */
+export const bindScope = (scope: Scope): ScopedCaller => inContext<ScopedCaller>((act) => inScope(scope, act))
 
 /** The run whose function was called without a scope, until that function first awaits. */
 let unscoped: object | undefined
