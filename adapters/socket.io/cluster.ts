@@ -15,6 +15,7 @@ import { backOff } from '../../lib/recipes/common/waiting.ts'
 import type { Group } from '../../lib/recipes/groups/group.ts'
 import type { Subscription, Topic } from '../../lib/recipes/topics/topic.ts'
 import { decodeBatch, serverIdLength } from './batches.ts'
+import { rejectConnections } from './closing-engine.ts'
 import { type Envelope, History } from './history.ts'
 import { Inbox } from './inbox.ts'
 import {
@@ -159,7 +160,11 @@ export class Cluster {
       this.#isClosed && this.#membership?.then((joined) => joined.close()),
       this.#flush(),
     ])
+    // `io.close()` has removed the sockets by now. If any remain, the application is closing only the adapter.
+    const { server, sockets } = handler.namespace
+    const stopRejecting = this.#isClosed && sockets.size === 0 ? rejectConnections(server) : nothing
     if (this.isConnected) await atMost(context.clock, requestTimeoutMs, done)
+    stopRejecting()
     if (this.#isClosed && !this.isConnected && this.#outbox.hasUnpublished) this.#warnOfClose(unpublishedText)
   }
 

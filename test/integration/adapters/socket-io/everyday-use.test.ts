@@ -1,6 +1,7 @@
 /** Shutdown, emitters, volatile broadcasts, overload and unsupported versions. */
 import assert from 'node:assert/strict'
 import { Server } from 'socket.io'
+import { io as connect } from 'socket.io-client'
 import { createAdapter } from '../../../../adapters/socket.io/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { Fleet, longMs } from './fixture.ts'
@@ -20,6 +21,35 @@ describe('the Socket.IO adapter in everyday use', () => {
       await fleet.until(() => fleet.clients[1].received.length > 0)
       assert.deepEqual([fleet.clients[1].received, fleet.warnings.messages], [[2], []])
     })
+
+  test('disconnects and rejects clients while io.close() waits for an acknowledgement', async (fleet) => {
+    const { io, port } = fleet.servers[0]
+    io.timeout(longMs)
+      .to(fleet.clients[1].remote.id)
+      .emit('confirm', () => {})
+    const acknowledge = await fleet.settle(
+      new Promise<() => void>((resolve) => fleet.clients[1].socket.once('confirm', resolve)),
+    )
+    const closed = io.close()
+    try {
+      for (const transport of ['websocket', 'polling']) {
+        const late = connect(`http://127.0.0.1:${port}`, {
+          transports: [transport],
+          forceNew: true,
+          reconnection: false,
+        })
+        const isAccepted = await new Promise((resolve) =>
+          late.on('connect', () => resolve(true)).on('connect_error', () => resolve(false)),
+        )
+        late.disconnect()
+        assert.equal(isAccepted, false, transport)
+      }
+      await fleet.untilDelivered(() => !fleet.clients[0].socket.connected)
+    } finally {
+      acknowledge()
+      await fleet.settle(closed)
+    }
+  })
 
   test('publishes a broadcast between io.close() and coord.close()', async (fleet) => {
     const { io, coord } = fleet.servers[0]
