@@ -29,13 +29,15 @@ function register(): void {
   })
 }
 
+function unregister(): void {
+  context.disable()
+  propagation.disable()
+  trace.disable()
+}
+
 describe('the trace context of a job', () => {
   before(register)
-  after(() => {
-    context.disable()
-    propagation.disable()
-    trace.disable()
-  })
+  after(unregister)
 
   it('is propagated from the submission to every attempt', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
@@ -91,4 +93,40 @@ describe('the trace context of a job', () => {
       ['schedule report', undefined],
     ])
   })
+})
+
+describe('the next round of a job that replaces itself', () => {
+  before(() => {
+    register()
+    propagation.disable()
+    propagation.setGlobalPropagator({
+      inject: (from, carrier, setter) => {
+        if (trace.getSpan(from) !== undefined) setter.set(carrier, 'traceparent', 'parent')
+        setter.set(carrier, 'baggage', 'tenant')
+      },
+      extract: (into, carrier, getter) => into.setValue(span, getter.keys(carrier).join()),
+      fields: () => [],
+    })
+    trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan: () => ({ end() {} }) }) } as never)
+  })
+  after(unregister)
+
+  for (const hasSteps of [false, true])
+    it(`keeps the baggage but starts a new trace, ${hasSteps ? 'with' : 'without'} steps`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
+      const jobs = ensemble.coords[0].jobs('polls')
+      const headers: Record<string, unknown> = {}
+      const submit = async (): Promise<void> => {
+        for (const id of ['other', 'own']) await jobs.submit('next', { id, replace: true })
+      }
+      await ensemble.until(
+        jobs.work(async (value, run) => {
+          if (value === 'next') headers[run.id] = context.active().getValue(span)
+          else await (hasSteps ? run.step('renew', submit) : submit())
+        }),
+      )
+      await ensemble.until(jobs.submit('first', { id: 'own' }))
+      await ensemble.advance(1000)
+      assert.deepEqual(headers, { other: 'traceparent,baggage', own: 'baggage' })
+    })
 })
