@@ -16,13 +16,13 @@ let coord
 
 /** Each system resolves with a function that starts a workflow and awaits its result. */
 const systems = {
-  async embedded({ options, folder, capacity }) {
-    const { joinEnsemble } = await import('../../dist/lib/index.js')
-    const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
+  async embedded({ options, folder, capacity, build = '../..', hasSteps = true }) {
+    const { joinEnsemble } = await import(`${build}/dist/lib/index.js`)
+    const { FileStorage } = await import(`${build}/dist/adapters/storage-file/index.js`)
     const storage = new FileStorage(folder)
     coord = await joinEnsemble({ ...options, storage, valueEncoding: 'json', requestTimeoutMs: 60_000 })
     const jobs = coord.jobs('workflows')
-    await jobs.work((value, run) => addFive(value, (name, fn) => run.step(name, fn)), { capacity })
+    await jobs.work((value, run) => addFive(value, (name, fn) => (hasSteps ? run.step(name, fn) : fn())), { capacity })
     return async (value) => (await jobs.submit(value)).result()
   },
 

@@ -15,6 +15,7 @@ import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { keys } from '../fleets.ts'
 import { cpuNanoseconds } from '../processes.ts'
 import { type Difference, differenceOf, type Pair } from './difference.ts'
+import { compareJobs, jobLoads } from './jobs.ts'
 import { compareImport, compareLightLoad, lightOperations } from './light.ts'
 
 const load = (operation: Load['operation'], more: Partial<Load> = {}): Load => ({
@@ -57,7 +58,7 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true })
   const isChosen = (name: string): boolean =>
     positionals.length === 0 || positionals.some((word) => name.includes(word))
-  const names = [...Object.keys(workloads), ...Object.keys(lightOperations), 'import']
+  const names = [...Object.keys(workloads), ...Object.keys(lightOperations), ...Object.keys(jobLoads), 'import']
   if (!names.some(isChosen)) throw new Error(`no workload has this name: there are ${names.join(', ')}`)
   const chosen = Object.entries(workloads).filter(([name]) => isChosen(name))
   const light = Object.entries(lightOperations).filter(([name]) => isChosen(name))
@@ -98,6 +99,11 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
       const operations = light.map(([, operation]) => operation)
       const found = await compareLightLoad(both, operations, { seconds, windows, warmUpSeconds: warmUp })
       for (const [index, [name]] of light.entries()) record(name, (found[index] as Pair[]).map(inTurn))
+    }
+    for (const [name, variant] of Object.entries(jobLoads)) {
+      if (!isChosen(name)) continue
+      const found = await compareJobs(both, { ...variant, execArgv }, { seconds, windows, warmUpSeconds: warmUp })
+      record(name, found.map(inTurn))
     }
     if (isChosen('import')) record('import', compareImport(builds, windows))
     console.log(`after ${start + 1} of ${starts} starts`)
