@@ -2,7 +2,6 @@
 import type { CoordError } from '../../base/errors.ts'
 import type { ChildRequest } from '../../core/jobs/step-records.ts'
 import type { RecipeContext, RecipeSession } from '../common/context.ts'
-import type { EndOutcome } from './job-writes.ts'
 
 /**
  * A child job that is ready to be submitted. `submit` sends it to the state machine and resolves with a status code.
@@ -64,7 +63,11 @@ export interface StepHost {
   /** Merges fields into the record of the run's assignment. */
   annotate(fields: object): Promise<void>
   /** Sends a history entry or a suspension to the state machine. `position` is the expected length of the history. */
-  write(outcome: 'record' | 'suspend', data: Uint8Array, position: number): Promise<EndOutcome>
+  write(
+    outcome: 'record' | 'suspend',
+    data: Uint8Array,
+    position: number,
+  ): Promise<boolean | { readonly error: unknown }>
   /** Emits the worker's `failed` event for a step failure that does not end the run. */
   onStepFailed(error: unknown, failures: number): void
   stop(): void
