@@ -139,6 +139,11 @@ export class WriteAheadLog {
     this.#background = this.#background.then(job).catch(() => {})
   }
 
+  /** Waits for the background tasks that are queued now. */
+  async settled(): Promise<void> {
+    await this.#background
+  }
+
   /** Waits for background tasks and closes the current segment. */
   async close(): Promise<void> {
     await this.#background

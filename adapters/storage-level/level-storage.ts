@@ -151,13 +151,13 @@ class LevelStore implements Store {
   async measureSpace(): Promise<StorageSpace | undefined> {
     const space = this.#directory && (await measureDirectory(this.#directory.location))
     // A compaction writes its output before it deletes its input.
-    return space && { ...space, logReserveBytes: (space.freeBytes + space.usedBytes) / 3 }
+    return space && { ...space, logReserveBytes: (space.freeBytes + space.usedBytes) / 2 }
   }
 
   /** Frees the space of the previous checkpoint and the purged log, which LevelDB would keep for an unknown time. */
   async #compactIfTight(): Promise<void> {
     const space = await this.measureSpace().catch(() => undefined)
-    if (space === undefined || space.freeBytes > 3 * space.usedBytes) return
+    if (space === undefined || space.freeBytes > 4 * space.usedBytes) return
     const db = this.#db as { compactRange?: (start: string, end: string, options: object) => Promise<void> }
     await db.compactRange?.(everything.gte, everything.lt, { keyEncoding: 'utf8' })
   }

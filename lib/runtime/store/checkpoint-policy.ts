@@ -51,11 +51,6 @@ export class CheckpointPolicy {
     this.#bytes = logBytes
   }
 
-  /** The size of the log since the last checkpoint started. */
-  get logBytes(): number {
-    return this.#bytes
-  }
-
   noteApplied(): void {
     this.#entries += 1
   }

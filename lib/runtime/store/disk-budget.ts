@@ -12,6 +12,13 @@ const measureIntervalMs = 1000
 const changeShareMin = 0.02
 const warningShare = 0.75
 
+/** The bytes of the previous checkpoint, of the log since then, and of the next checkpoint. */
+export interface StoreSizes {
+  readonly previous: number
+  readonly log: number
+  readonly next: number
+}
+
 export interface DiskBudgetHandlers {
   budgetChanged(): void
   warn(message: string): void
@@ -49,15 +56,21 @@ export class DiskBudget {
     if (this.#storage.measureSpace !== undefined && this.#clock.now() >= this.#measureAt) void this.measure()
   }
 
-  /** Whether a checkpoint of this size fit at the last measurement. */
-  fits(checkpointBytes: number): boolean {
-    return checkpointBytes <= (this.#space?.freeBytes ?? unlimited)
+  /** Whether the next checkpoint fits. Files that the store is still removing count as free. */
+  fits({ previous, log, next }: StoreSizes): boolean {
+    return (
+      next <= (this.#space?.freeBytes ?? unlimited) || previous + log + next + this.#logReserve / 2 <= this.#capacity
+    )
   }
 
-  /** Whether a longer log would take the room of the next checkpoint. */
-  needsCheckpoint(previousBytes: number, logBytes: number, nextBytes: number): boolean {
-    const reserve = this.#logReserve
-    return logBytes >= reserve / 8 && previousBytes + logBytes + nextBytes + 1.5 * reserve >= this.#capacity
+  /** Whether the log is so long that a checkpoint must start now. */
+  needsCheckpoint({ previous, log, next }: StoreSizes): boolean {
+    return log >= this.#logReserve / 8 && previous + log + next + 1.5 * this.#logReserve >= this.#capacity
+  }
+
+  /** Whether a longer log would take the room of the checkpoint that is being written. */
+  isCritical({ previous, log, next }: StoreSizes): boolean {
+    return previous + log + next + 0.75 * this.#logReserve >= this.#capacity
   }
 
   warnIfLow(dataBytes: number): void {

@@ -100,6 +100,7 @@ export class GroupCommitter {
    */
   #encoding = 0
   #isCheckpointing = false
+  #isCheckpointFirst = false
   /** The size of the latest checkpoint, or 0 if there is none. */
   checkpointBytes = 0
   /** The totals of all writes so far. */
@@ -182,6 +183,11 @@ export class GroupCommitter {
     if (this.#isCheckpointing) this.#beginEncoding(false)
   }
 
+  /** Delays all other changes until the checkpoint in progress has ended, so that the log cannot take its space. */
+  prioritizeCheckpoint(): void {
+    this.#isCheckpointFirst = this.#isCheckpointing
+  }
+
   /** Commits staged checkpoint chunks together with any other queued changes. */
   #commitStage(stage: StagedChunks): Promise<void> {
     if (this.#failed) return Promise.resolve()
@@ -200,6 +206,8 @@ export class GroupCommitter {
 
   #beginEncoding(isCheckpointing: boolean): number {
     this.#isCheckpointing = isCheckpointing
+    if (this.#isCheckpointFirst) this.#run()
+    this.#isCheckpointFirst = false
     this.#encoding += 1
     return this.#encoding
   }
@@ -286,14 +294,29 @@ export class GroupCommitter {
   begin(): void {
     if (!this.#isGathering) return
     this.#isGathering = false
-    if (this.#groups.length > 0) this.#running = this.#commitAll()
+    const first = this.#takeGroup()
+    if (first !== undefined) this.#running = this.#commitAll(first)
   }
 
-  async #commitAll(): Promise<void> {
+  #takeGroup(): Group | undefined {
+    const groups = this.#groups
+    // Staged chunks have no effect, so they may overtake every change except the activation of earlier chunks.
+    const isOvertaking =
+      this.#isCheckpointFirst &&
+      this.#isCheckpointing &&
+      groups.every(({ checkpoint, install }) => checkpoint === undefined && install === undefined)
+    if (!isOvertaking) return groups.shift()
+    const group = groups.find(({ stage }) => stage !== undefined)
+    if (group === undefined) return undefined
+    const { stage, ended } = group
+    group.stage = undefined
+    return { ...emptyGroup(), stage, ended: ended.splice(0) }
+  }
+
+  async #commitAll(first: Group): Promise<void> {
     try {
-      for (;;) {
-        const group = this.#groups.shift()
-        if (group === undefined || !(await this.#commitGroup(group))) return
+      for (let group: Group | undefined = first; group !== undefined; group = this.#takeGroup()) {
+        if (!(await this.#commitGroup(group))) return
         await Promise.resolve()
       }
     } finally {

@@ -25,7 +25,7 @@ import type { MemberOptions } from '../member-options.ts'
 import { Pacer } from '../time/pacer.ts'
 import { CheckpointPolicy } from './checkpoint-policy.ts'
 import { clockNoteName, clockNoteOf } from './clock-note.ts'
-import { DiskBudget, type DiskBudgetHandlers } from './disk-budget.ts'
+import { DiskBudget, type DiskBudgetHandlers, type StoreSizes } from './disk-budget.ts'
 import { doubtName, encodeDoubt } from './doubt-note.ts'
 import { GroupCommitter, type StoreWrites } from './group-commit.ts'
 import { Recovery } from './recovery.ts'
@@ -79,6 +79,8 @@ export class MemberStore {
   /** The consecutive checkpoints during which the store has failed. Each failure interrupts the member's service. */
   #failedCheckpoints = 0
   #retryAt = 0
+  /** The size of the log that no finished checkpoint covers. */
+  #logBytes = 0
   #hasWarnedOfCheckpoint = false
 
   constructor(options: MemberOptions, diagnostics: MemberDiagnostics, handlers: MemberStoreHandlers) {
@@ -145,6 +147,7 @@ export class MemberStore {
   begin(self: MemberRecord, { damage, recovery }: OpenedStore, doubtedAt: Zxid | undefined): void {
     const { storage, givenName, limits } = this.#options
     this.checkpoints = new CheckpointPolicy(limits, self.id, recovery?.logBytes)
+    this.#logBytes = recovery?.logBytes ?? 0
     this.#isResting = false
     this.#isDoubtOver = false
     this.committer = this.#newCommitter(damage !== undefined, this.committer.written)
@@ -167,8 +170,11 @@ export class MemberStore {
     const note = change.clock && clockNoteOf(change.clock, this.#options.clock)
     if (note !== undefined) this.committer.remember(clockNoteName, note)
     this.committer.persist(token, change)
+    if (change.install !== undefined) this.#logBytes = 0
     if (change.append === undefined) return
-    this.checkpoints.noteAppended(weightOf(change.append))
+    const bytes = weightOf(change.append)
+    this.checkpoints.noteAppended(bytes)
+    this.#logBytes += bytes
     this.disk.refresh()
   }
 
@@ -185,17 +191,12 @@ export class MemberStore {
     // state, or may still be replaying a long log.
     if (!this.#options.storage.durable || !status.serving || this.#isResting) return
     const [records, bytes] = [state.tree.nodeCount + state.sessions.size, this.committer.checkpointBytes]
-    const { disk: nextBytes } = estimateSize(state)
-    this.disk.warnIfLow(nextBytes)
-    if (this.disk.needsCheckpoint(bytes, this.checkpoints.logBytes, nextBytes)) {
-      if (!this.committer.isCheckpointing) this.checkpoints.demand()
-      // A reader that is awaited is no longer throttled.
-      if (state.tree.frozen !== undefined) state.tree.frozen.isAwaited = true
-    }
+    const sizes = { previous: bytes, log: this.#logBytes, next: estimateSize(state).disk }
+    this.#keepRoom(sizes, peer)
     // Only one point-in-time view of the state can exist at a time, so do not start a checkpoint while a snapshot
     // transfer or another checkpoint is in progress.
     const mayBegin = !(this.committer.isCheckpointing || state.isFrozen || !state.isWhole)
-    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet) || this.#mustPostpone(nextBytes)) {
+    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet) || this.#mustPostpone(sizes)) {
       if (this.checkpoints.isDue(records, bytes, true)) this.#awaitQuiet(peer)
       return
     }
@@ -205,15 +206,23 @@ export class MemberStore {
     this.#checkpoint({ zxid, configurations, marks: zab.memberWatermarks(), state: state.freeze() })
   }
 
-  #mustPostpone(checkpointBytes: number): boolean {
+  #keepRoom(sizes: StoreSizes, { state: { tree } }: Peer): void {
+    this.disk.warnIfLow(sizes.next)
+    if (!this.disk.needsCheckpoint(sizes)) return
+    if (!this.committer.isCheckpointing) this.checkpoints.demand()
+    else if (this.disk.isCritical(sizes)) this.committer.prioritizeCheckpoint()
+    // A reader that is awaited is no longer throttled.
+    if (tree.frozen !== undefined) tree.frozen.isAwaited = true
+  }
+
+  #mustPostpone(sizes: StoreSizes): boolean {
     if (this.#failedCheckpoints > 0 && this.#options.clock.now() < this.#retryAt) return true
-    if (this.disk.fits(checkpointBytes)) return false
+    if (this.disk.fits(sizes)) return false
     this.disk.refresh()
-    // Within the budget, the space is only taken until the store has removed its previous checkpoint.
-    if (this.#hasWarnedOfCheckpoint || checkpointBytes <= this.disk.bytes) return true
+    if (this.#hasWarnedOfCheckpoint) return true
     this.#hasWarnedOfCheckpoint = true
     this.#handlers.warn(
-      `a checkpoint of about ${bytesText(checkpointBytes)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it`,
+      `a checkpoint of about ${bytesText(sizes.next)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it`,
     )
     return true
   }
@@ -241,9 +250,11 @@ export class MemberStore {
 
   #checkpoint(snapshot: CoreSnapshot): void {
     this.#diagnostics.publish('embedded-coord:storage', { type: 'checkpoint' })
+    const coveredBytes = this.#logBytes
     this.committer.checkpoint(snapshot).then(
       (isMade) => {
         if (!isMade) return
+        this.#logBytes -= coveredBytes
         this.#diagnostics.publish('embedded-coord:storage', { type: 'checkpointed' })
         if (this.#isDoubtOver) this.committer.remember(doubtName, encodeDoubt(zxidZero))
         this.#isDoubtOver = false

@@ -126,6 +126,25 @@ describe('group commit', () => {
     return { zxid: state.lastZxid, configurations: [], marks: [], state: state.freeze() }
   }
 
+  for (const isAbandoned of [false, true])
+    it(`delays other changes until a prioritized checkpoint is ${isAbandoned ? 'abandoned' : 'written'}`, async () => {
+      const done = journal.checkpoint(snapshotOf(3000))
+      journal.prioritizeCheckpoint()
+      journal.persist(1, { append: batch(1, zxidZero) })
+      await turn()
+      await store.end()
+      assert.deepEqual(persisted, [])
+      if (isAbandoned) journal.abandonCheckpoint()
+      await endAll(done)
+      while (store.isBusy) await store.end()
+      assert.deepEqual(persisted, [1])
+      const appending = store.changes.filter(({ append }) => append?.length === 1)
+      assert.deepEqual(
+        appending.map(({ checkpoint }) => checkpoint === undefined),
+        [isAbandoned],
+      )
+    })
+
   /** Completes commits until `done` resolves, and returns how many there were. */
   async function endAll(done: Promise<unknown>): Promise<number> {
     let isDone = false

@@ -1,0 +1,82 @@
+/** Members whose volumes are too small for their data or for a checkpoint. */
+import assert from 'node:assert/strict'
+import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
+import type { StorageChange } from '../../../lib/ports/storage.ts'
+import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
+
+const MiB = 2 ** 20
+const { commit, measureSpace } = GuardedStorage.prototype
+const limits = { checkpointEntries: 20, checkpointShare: 0 }
+
+/** Gives the stores these free bytes, in the order in which they open. */
+function setFreeBytes(free: readonly number[]): void {
+  const stores = new Set<object>()
+  GuardedStorage.prototype.measureSpace = async function () {
+    return { freeBytes: free[[...stores.add(this)].indexOf(this)] ?? 0, usedBytes: 0, logReserveBytes: 1000 }
+  }
+}
+
+function onCommit(listener: (change: StorageChange) => void): void {
+  GuardedStorage.prototype.commit = function (change) {
+    listener(change)
+    return commit.call(this, change)
+  }
+}
+
+describe('a shortage of disk space @slow', () => {
+  afterEach(() => Object.assign(GuardedStorage.prototype, { commit, measureSpace }))
+
+  it('rejects growth only while a majority is short', async () => {
+    const free = [MiB, 100 * MiB, 100 * MiB]
+    setFreeBytes(free)
+    await using ensemble = await TestEnsemble.create<3, unknown>({ size: 3, durable: true })
+    const [coord] = ensemble.coords
+    const resize = async (bytes: number): Promise<void> => {
+      free[1] = bytes
+      // Volumes are measured at most once per second, after a write.
+      await ensemble.advance(1000)
+      await ensemble.until(coord.setData('/b', undefined))
+      await ensemble.advance(100)
+    }
+    await ensemble.until(coord.create('/a', new Uint8Array(600_000)).then(() => coord.create('/b')))
+    await resize(MiB)
+    await ensemble.until(assert.rejects(coord.create('/c'), /the disk space of member/))
+    await resize(100 * MiB)
+    await ensemble.until(coord.create('/c'))
+  })
+
+  it('postpones a checkpoint that does not fit until data is deleted', async () => {
+    setFreeBytes([MiB / 2])
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })
+    const [coord] = ensemble.coords
+    const warnings: string[] = []
+    coord.member.on('warning', (message) => warnings.push(message))
+    await ensemble.until(coord.create('/a', new Uint8Array(600_000)))
+    await ensemble.advance(1000)
+    let checkpoints = 0
+    onCommit(({ checkpoint }) => (checkpoints += Number(checkpoint !== undefined)))
+    for (let call = 0; call < 30; call++) await ensemble.until(coord.withLock('/lock', () => {}))
+    await ensemble.advance(20_000)
+    assert.deepEqual([checkpoints, warnings.filter((text) => text.includes('does not fit')).length], [0, 1])
+    await ensemble.until(coord.delete('/a'))
+    await ensemble.advance(20_000)
+    assert.ok(checkpoints > 0)
+  })
+
+  it('backs off after failed checkpoints, keeps every write, and retries when idle', async () => {
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })
+    const [coord] = ensemble.coords
+    coord.member.on('warning', () => {})
+    let [failures, checkpoints] = [0, 0]
+    onCommit(({ stage }) => stage !== undefined && ++failures && ensemble.failNextCommit(coord))
+    for (let write = 0; write < 120; write++)
+      await ensemble.until(coord.setData('/', undefined)).then(() => ensemble.advance(500))
+    assert.ok(failures > 1 && failures <= 5, `${failures} failures`)
+    onCommit(({ checkpoint }) => (checkpoints += Number(checkpoint !== undefined)))
+    await ensemble.advance(90_000)
+    assert.equal(checkpoints, 1)
+    ensemble.crash(coord, { loseUnsynced: true })
+    const restarted = await ensemble.restart(coord)
+    assert.equal((await ensemble.until(restarted.getData('/'))).stat.version, 120)
+  })
+})
