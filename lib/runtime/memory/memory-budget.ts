@@ -35,7 +35,7 @@ function roomFor(trees: number, limits: MemoryLimits | undefined): StateSize {
     Math.min(unlimited, Math.floor(Math.max(0.9 * limit - reserved, limit / 4) / trees))
   // Loading a tree needs buffers that serving it does not.
   const memory = roomIn(limits.memory, (trees === 1 ? 112 : 192) * MiB)
-  return { heap: roomIn(limits.heap, 14 * MiB), memory, disk: unlimited }
+  return { heap: roomIn(limits.heap, 20 * MiB), memory, disk: unlimited }
 }
 
 const bytesOf = (used: StateSize, limit: StateSize): number | undefined =>

@@ -3,7 +3,13 @@
  * sequence of events, which represents real time.
  */
 import type { StreamedEvent } from '../../../lib/api/watches/watch.ts'
-import type { PublishConfiguration, RequestResult, TreeChange, TreeRequest } from '../../../lib/core/tree/operation.ts'
+import type {
+  Pressure,
+  PublishConfiguration,
+  RequestResult,
+  TreeChange,
+  TreeRequest,
+} from '../../../lib/core/tree/operation.ts'
 import type { CallResult, SessionCall, WatchEvent } from '../../../lib/ports/session-link.ts'
 
 /** A committed entry, recorded by the first member to apply it. */
@@ -14,6 +20,7 @@ export interface Entry {
   readonly zxid: bigint
   readonly timeMs: number
   readonly clockMs: number
+  readonly pressure?: Pressure | undefined
   readonly request: TreeRequest | PublishConfiguration
   readonly result: RequestResult
   readonly changes: readonly Pick<TreeChange, 'type' | 'path'>[]

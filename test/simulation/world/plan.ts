@@ -62,6 +62,8 @@ export interface EnsemblePlan {
   readonly requestTimeoutMs: number
   /** Small limits make rare situations common. */
   readonly tight: {
+    /** The `memoryBudget` of the first founders. */
+    readonly memoryBudgets?: readonly number[]
     readonly checkpointEntries?: number
     readonly tailEntries?: number
     readonly batchBytesMax?: number

@@ -404,6 +404,7 @@ export class Recorder {
       zxid,
       timeMs: stamp.timeMs,
       clockMs: stamp.clockMs,
+      pressure: stamp.pressure,
       request,
       result,
       changes,

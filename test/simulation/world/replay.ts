@@ -66,8 +66,8 @@ export class Replay {
     }
     this.log = entries.map((entry) => {
       readUpTo(entry.zxid)
-      const { zxid, timeMs, clockMs, request } = entry
-      const effect = this.model.apply(request, { zxid, timeMs, clockMs } as never)
+      const { zxid, timeMs, clockMs, pressure, request } = entry
+      const effect = this.model.apply(request, { zxid, timeMs, clockMs, pressure } as never)
       this.#noteChanges(zxid, effect.changes)
       return { entry, effect }
     })

@@ -98,6 +98,7 @@ class Run {
         ...{ sessionTimeoutMs, requestTimeoutMs, joinTimeoutMs: 3_600_000 },
         ...(observers.length > 0 ? { voters: ensemble.durable.length } : {}),
       },
+      optionsOf: ({ name }) => ({ memoryBudget: ensemble.tight.memoryBudgets?.[names.indexOf(name)] }),
       inner: {
         limits: limitsOf(ensemble),
         counterLast: ensemble.tight.counterLast,
@@ -151,6 +152,7 @@ class Run {
     checkHistory(this.#history, !this.#decides)
     if (bytesPerMs !== undefined && faults.length === 0) slowIsNotBroken(this.#history)
     const { calls, entries, fencedWrites } = this.#history
+    for (const { result } of entries) if ('budget' in result) this.#faults.hit('write over the budget')
     const { traceHash } = this.recorder
     return {
       virtualMs: this.world.now,

@@ -122,6 +122,7 @@ export const expectedHits: readonly string[] = [
   'frame reordered',
   'frame intruded',
   'loss of memory',
+  'write over the budget',
   'un-synced batch lost',
   'failed sync, not written',
   'failed sync, written',
@@ -154,11 +155,19 @@ export function planOf(seed: number): Plan {
     ...ensemble.tight,
     ...(windowChanges === undefined ? {} : { windowChanges }),
     ...drawSlice(new Random(seed, 'slice')),
+    // The workloads of recipes expect their writes to be accepted.
+    ...(recipes.length > 0 ? {} : drawBudgets(new Random(seed, 'budgets'), size)),
     // Recipes write heavily. A low counter limit would start a new epoch every second and reset all session timeouts,
     // so no session would expire.
     ...(counterLast === undefined || recipes.length === 0 ? {} : { counterLast: counterLast + 1_000 }),
   }
   return { seed, ensemble: { ...ensemble, tight }, chaosMs, faults, clients, holders, watchers, recipes }
+}
+
+/** In about a third of the runs, gives some founders room for only a few nodes. */
+function drawBudgets(random: Random, founders: number): EnsemblePlan['tight'] {
+  if (!random.chance(0.35)) return {}
+  return { memoryBudgets: Array.from({ length: random.between(1, founders) }, () => random.between(6_000, 16_000)) }
 }
 
 /** In about a third of the runs, limits each turn to a few entries and log bytes. */

@@ -247,8 +247,20 @@ export class ModelTree {
     this.#changes = []
     this.#identities = identities
     this.#freed = new Map()
+    const budget = { isFull: stamp.pressure?.isFull === true && !isExempt(operation), hasRejected: false }
+    this.#budget = budget
     const result = this.#evaluate(operation, session, stamp)
-    return { result, changes: this.#changes }
+    return {
+      result: { ...result, ...(budget.hasRejected && { budget: stamp.pressure?.budget }) },
+      changes: this.#changes,
+    }
+  }
+
+  #budget = { isFull: false, hasRejected: false }
+
+  #rejectsGrowth(): boolean {
+    this.#budget.hasRejected = this.#budget.isFull
+    return this.#budget.isFull
   }
 
   #evaluate(operation: Operation, session: bigint, stamp: EntryStamp): OperationResult {
@@ -352,6 +364,8 @@ export class ModelTree {
     if (operation.version !== -1 && operation.version !== node.version) return fail('COORD_BAD_VERSION', path)
     if (operation.type === 'check') return { type: 'check' }
     const { data } = operation
+    if (bytes > 0 && sizeOf(data) > 512 && node.owner === 0n && this.#rejectsGrowth())
+      return fail('COORD_QUOTA_EXCEEDED', path)
     const written = { data, mzxid: stamp.zxid, mtime: stamp.timeMs, touchedMs: stamp.clockMs }
     this.#nodes.set(path, { ...node, ...written, version: node.version + 1 })
     this.#note('changed', path, this.#nodes.get(path) as Node)
@@ -385,7 +399,8 @@ export class ModelTree {
       const count = counted.filter((other) => other === quota).length
       return this.#exceeds(quota, { count, bytes: quota === own ? sizeOf(data) : 0 })
     })
-    if (isTooMuch) return fail('COORD_QUOTA_EXCEEDED', path)
+    const isGrowth = mode.startsWith('persistent') && !path.startsWith('/zookeeper/')
+    if (isTooMuch || (isGrowth && this.#rejectsGrowth())) return fail('COORD_QUOTA_EXCEEDED', path)
     for (const parentToBe of missing) this.#add(parentToBe, { acl, data: undefined }, stamp)
     const kind = isExpirable ? 'ttl' : mode === 'container' ? 'container' : 'plain'
     const owner = mode.startsWith('ephemeral') ? session : 0n
@@ -450,4 +465,14 @@ export class ModelTree {
     this.#nodes.set(parentOf(path), { ...parent, deletions: parent.deletions + 1, pzxid: zxid, children })
     this.#note('deleted', path, node)
   }
+}
+
+/** Whether the memory budget admits an operation even if it adds data. */
+function isExempt(operation: Operation): boolean {
+  if (operation.type !== 'multi') return false
+  const { ifHeld, operations } = operation
+  return (
+    ifHeld !== undefined ||
+    operations.some((item) => (item.type === 'create' ? item.mode.startsWith('ephemeral') : item.type !== 'setData'))
+  )
 }

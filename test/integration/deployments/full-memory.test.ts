@@ -1,0 +1,65 @@
+/** Real processes with small heaps survive a full memory budget, a restart and the removal of their data. */
+import assert from 'node:assert/strict'
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { built } from '../../support/bundle.ts'
+import { ask, Children, kill } from '../../support/children.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
+import type { Commands } from '../processes/backlog-member.ts'
+
+const MiB = 2 ** 20
+
+async function start(heapMiB: number, options: object, directory: string): Promise<ChildProcess> {
+  const program = await built('test/integration/processes/backlog-member.ts')
+  return fork(program, [JSON.stringify(options), directory], { execArgv: [`--max-old-space-size=${heapMiB}`] })
+}
+
+async function run<K extends keyof Commands>(child: ChildProcess, name: K): Promise<Awaited<ReturnType<Commands[K]>>> {
+  const exited = once(child, 'exit').then((ending) => assert.fail(`the member ended during ${name}: ${ending}`))
+  return (await Promise.race([ask<{ result: never }>(child, name), exited])).result
+}
+
+describe('members with a small heap', () => {
+  it('are filled, killed, restarted through a snapshot and drained without losing a job', async () => {
+    using folder = new TempFolder()
+    await using children = new Children()
+    const ports = await freePorts(3)
+    const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
+    const member = async (index: number): Promise<ChildProcess> => {
+      const options = { name: `m${index}`, peers, listen: { port: ports[index] }, memoryBudget: 100 * MiB }
+      return children.add(await start(256, options, folder.at(options.name)))
+    }
+    const first = await Promise.all([member(0), member(1), member(2)])
+    const accepted = await run(first[0], 'fill')
+    assert.ok(accepted.length > 50_000, `${accepted.length} jobs`)
+    await run(first[2], 'phases')
+    await kill(first[2])
+    await run(first[0], 'overwrite')
+    await Promise.all([kill(first[0]), kill(first[1])])
+
+    const quorum = await Promise.all([member(0), member(1)])
+    await run(quorum[0], 'phases')
+    const late = await member(2)
+    assert.ok((await run(late, 'phases')).includes('snapshot'))
+    assert.deepEqual(new Set(await run(late, 'drain')), new Set(accepted))
+    const peaks = await Promise.all([...quorum, late].map((child) => run(child, 'peakBytes')))
+    assert.ok(Math.max(...peaks) < 512 * MiB, `resident bytes: ${peaks}`)
+  })
+
+  for (const thread of [false, true])
+    it(`reject jobs by default before the heap is exhausted${thread ? ', in a thread' : ''}`, async () => {
+      using folder = new TempFolder()
+      await using children = new Children()
+      const child = children.add(await start(48, { thread }, folder.at('store')))
+      const accepted = await run(child, 'fill')
+      assert.ok(accepted.length > 25_000, `${accepted.length} jobs`)
+      assert.equal((await run(child, 'drain')).length, accepted.length)
+    })
+
+  it('delete more znodes at once than their changes would fit in the heap', async () => {
+    using folder = new TempFolder()
+    await using children = new Children()
+    assert.ok((await run(children.add(await start(40, {}, folder.at('store'))), 'deleteMany')) < 10)
+  })
+})

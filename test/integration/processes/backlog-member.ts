@@ -1,0 +1,63 @@
+/** A member that fills and drains job queues on request. Its arguments are its options as JSON, and its directory. */
+import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
+
+const [options = '{}', directory = ''] = process.argv.slice(2)
+const coord = await joinEnsemble({
+  ...(JSON.parse(options) as JoinOptions),
+  storage: new FileStorage(directory),
+  valueEncoding: 'utf8',
+  waitFor: 'start',
+  sessionTimeoutMs: 120_000,
+  requestTimeoutMs: 120_000,
+  timing: { pingIntervalMs: 2000, syncLimitMs: 30_000 },
+})
+const phases = new Set<string>()
+coord.member.on('progress', ({ phase }) => phases.add(phase)).on('warning', () => {})
+const jobs = coord.jobs<string>('mails')
+
+const commands = {
+  /** Resolves with the numbers of the acknowledged jobs. */
+  async fill(): Promise<number[]> {
+    const accepted: number[] = []
+    for (let next = 0; accepted.length === next; ) {
+      const submit = (number: number) =>
+        jobs.submit(`${number}`.padEnd(600)).then(
+          () => accepted.push(number),
+          ({ message }) => assert.match(message, /memoryBudget/),
+        )
+      await Promise.all(Array.from({ length: 500 }, () => submit(next++)))
+    }
+    return accepted
+  },
+  /** Writes more than the log's tail holds. */
+  async overwrite(): Promise<void> {
+    await coord.create('/page', '', { mode: 'ephemeral' })
+    for (let write = 0; write < 20; write++) await coord.setData('/page', 'x'.repeat(1_000_000))
+  },
+  async phases(): Promise<string[]> {
+    await coord.withLock('/lock', () => {})
+    return [...phases]
+  },
+  async drain(): Promise<number[]> {
+    const done = new Set<number>()
+    await jobs.work((value) => void done.add(Number(value)), { capacity: 500 })
+    while (((await coord.exists('/jobs/mails/items'))?.numChildren ?? 0) > 0) await sleep(100)
+    await jobs.submit('', { delayMs: 60_000 })
+    return [...done]
+  },
+  async deleteMany(): Promise<number> {
+    await coord.create('/many')
+    for (let next = 0; next < 300_000; )
+      await coord.multi(Array.from({ length: 500 }, () => ({ type: 'create', path: `/many/node-${next++}` }) as const))
+    await coord.delete('/many', { recursive: true })
+    return coord.measurements.read().znodes
+  },
+  peakBytes: async (): Promise<number> => process.resourceUsage().maxRSS * 1024,
+}
+
+export type Commands = typeof commands
+
+process.on('message', async (name: keyof Commands) => process.send?.({ result: await commands[name]() }))

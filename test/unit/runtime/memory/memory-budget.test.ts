@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { noBudget } from '../../../../lib/core/zab/budgets.ts'
+import { MemoryBudget } from '../../../../lib/runtime/memory/memory-budget.ts'
+import { hardLimitOf } from '../../../../lib/runtime/memory/system-memory.ts'
+
+const MiB = 2 ** 20
+const memoryLimits = { heap: 256 * MiB, memory: 512 * MiB }
+const sizeOf = (mib: number) => ({ heap: mib * MiB, memory: mib * MiB, disk: 0 })
+
+describe("a member's memory budget", () => {
+  it('warns once when a second tree stops fitting, long before it rejects', () => {
+    const warnings: string[] = []
+    const budget = new MemoryBudget({ memoryLimits }, true, (message) => warnings.push(message))
+    budget.check(sizeOf(105))
+    assert.equal(warnings.length, 0)
+    for (const mib of [106, 104, 120]) budget.check(sizeOf(mib))
+    assert.match(warnings.join('\n'), /^.*set memoryBudget to at most 105 \* 2 \*\* 20$/)
+    assert.deepEqual(
+      [185, 200, 215].map((mib) => budget.usageOf(sizeOf(mib)).rejects),
+      [undefined, 'backlog', 'growth'],
+    )
+  })
+
+  it('is absent with Infinity, and without known limits', () => {
+    for (const options of [
+      { memoryLimits, memoryBudget: Infinity },
+      { memoryLimits: { heap: Infinity, memory: Infinity } },
+    ]) {
+      const budget = new MemoryBudget(options, true, assert.fail)
+      budget.check(sizeOf(100_000))
+      assert.deepEqual(budget.limit, noBudget)
+    }
+  })
+})
+
+describe("the container's memory limit", () => {
+  const cases: readonly (readonly [string, string, number, Record<string, string>, number])[] = [
+    ['a hard limit', '0::/', 500, { 'memory.max': '500\n' }, 500],
+    ['only a soft limit', '0::/a', 100, { 'a/memory.max': 'max\n', 'a/memory.high': '100\n' }, Infinity],
+    ["an ancestor's limit", '0::/a/b', 2 ** 64, { 'a/memory.max': '500\n' }, 500],
+    [
+      'both limits of cgroup v1',
+      '4:memory:/docker/a\n0::/',
+      100,
+      { 'memory/memory.limit_in_bytes': '500', 'memory/memory.soft_limit_in_bytes': '100' },
+      500,
+    ],
+    ['no cgroups', '', 0, {}, Infinity],
+  ]
+  for (const [name, groups, reported, files, expected] of cases)
+    it(`is ${expected} with ${name}`, () => {
+      const read = (path: string) =>
+        path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')]
+      assert.equal(hardLimitOf(reported, read), expected)
+    })
+})
