@@ -1,4 +1,4 @@
-/** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials and retries are the client's job. */
+/** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials are the client's job. */
 import { messageOf } from '../../lib/base/errors.ts'
 import { unlessAborted } from '../../lib/base/sleep.ts'
 import type { Archive } from '../../lib/ports/index.ts'
@@ -62,11 +62,13 @@ export function s3Archive(s3: S3Api, location: S3Location): Archive {
         const object = await s3.getObject(locate(name), { abortSignal }).catch(ignoreMissingKey)
         return object && ((await object.Body?.transformToByteArray()) ?? new Uint8Array())
       }),
-    async list(abortSignal) {
+    async list(signal, runPage = (call) => call(signal)) {
       const names: string[] = []
       for (let token: string | undefined; ; ) {
         const input = { Bucket, Prefix, ...(token && { ContinuationToken: token }) }
-        const page = await request(abortSignal, () => s3.listObjectsV2(input, { abortSignal }))
+        const page = await runPage((abortSignal) =>
+          request(abortSignal, () => s3.listObjectsV2(input, { abortSignal })),
+        )
         for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(Prefix.length))
         token = page.NextContinuationToken
         if (token) continue
@@ -94,11 +96,24 @@ async function request<T>(signal: AbortSignal, call: () => Promise<T>): Promise<
     return await unlessAborted(call(), signal)
   } catch (cause) {
     signal.throwIfAborted()
-    const { name, $metadata } = cause as { name?: string; $metadata?: { httpStatusCode?: number } }
-    const isDenied = $metadata?.httpStatusCode === 403
-    const hint = isDenied
-      ? '. Check the credentials, and grant s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket'
-      : ''
-    throw new Error(`the S3 request failed: ${(messageOf(cause) || `${name}`).replace(/\.$/, '')}${hint}`, { cause })
+    throw new Error(explain(cause), { cause })
   }
+}
+
+interface S3Error {
+  readonly name?: string
+  readonly $metadata?: { readonly httpStatusCode?: number }
+  readonly $response?: { readonly statusCode?: number }
+}
+
+function explain(error: unknown): string {
+  const { name, $metadata, $response } = (error ?? {}) as S3Error
+  const status = $metadata?.httpStatusCode ?? $response?.statusCode
+  const message = (messageOf(error) || `${name}`).replace(/\.$/, '')
+  const sentences = [`the S3 request failed: ${message}${status === undefined ? '' : ` (HTTP status ${status})`}`]
+  if (/checksum|crc32|SignatureDoesNotMatch|SHA256Mismatch/i.test(`${name} ${message}`))
+    sentences.push("If the store is not AWS, create the client with requestChecksumCalculation: 'WHEN_REQUIRED'")
+  if (status === 403)
+    sentences.push('Check the credentials, and grant s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket')
+  return sentences.join('. ')
 }

@@ -1,5 +1,5 @@
 /**
- * Runs the statements of the PostgreSQL adapters. Every call is a single request that commits by itself and keeps no
+ * Runs the statements of the PostgreSQL adapters. Every request commits by itself and keeps no
  * session state, so a connection pooler in transaction mode can sit in between.
  */
 import { messageOf } from '../../lib/base/errors.ts'
@@ -45,6 +45,7 @@ const serializationFailure = '40001'
 const insufficientPrivilege = '42501'
 const readOnlyTransaction = '25006'
 const queryCanceled = '57014'
+const lockNotAvailable = '55P03'
 /** The codes with which `create table` fails if another session has created the table first. */
 const createdConcurrently: ReadonlySet<string | undefined> = new Set(['23505', '42P07', '42710'])
 
@@ -112,6 +113,7 @@ function explain(error: unknown, { name: table, columns, privileges }: Table): s
   if (codeOf(error) === insufficientPrivilege)
     return `${failure}. As an administrator, run: create table if not exists ${table} ${columns}; grant ${privileges} on ${table} to <the application's role>`
   if (codeOf(error) === readOnlyTransaction) return `${failure}. Connect the pool to the primary, with write access`
-  if (codeOf(error) === queryCanceled) return `${failure}. Look in pg_stat_activity for a session that locks ${table}`
+  if (codeOf(error) === queryCanceled || codeOf(error) === lockNotAvailable)
+    return `${failure}. Look in pg_stat_activity for a session that locks ${table}`
   return failure
 }
