@@ -2,9 +2,8 @@
 import { randomBytes } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import pg from 'pg'
-import { postgresArchive, postgresLease } from '../../dist/adapters/bootstrap-postgres/index.js'
-import { joinEnsemble, setWarningHandler } from '../../dist/lib/index.js'
 import { inLanes, serveCommands } from './lanes.mjs'
 
 const keys = 1000
@@ -36,7 +35,10 @@ async function forEachIndex(count, operation) {
 
 serveCommands({
   /** Resolves with the duration of the join, and the peak of the resident memory so far. */
-  async join({ url, name, hasArchive }) {
+  async join({ url, name, hasArchive, build }) {
+    const root = build === undefined ? new URL('../../', import.meta.url) : pathToFileURL(`${build}/`)
+    const { joinEnsemble, setWarningHandler } = await import(new URL('dist/lib/index.js', root))
+    const { postgresArchive, postgresLease } = await import(new URL('dist/adapters/bootstrap-postgres/index.js', root))
     setWarningHandler(() => {})
     const createPool = () => new pg.Pool({ connectionString: url, max: 2 }).on('error', () => {})
     const archive = hasArchive ? { archive: watchSnapshots(postgresArchive(createPool(), name)) } : {}

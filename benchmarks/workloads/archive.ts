@@ -15,7 +15,7 @@ const program = new URL('../contenders/archive-load.mjs', import.meta.url)
 const closed = '{"format":1,"cluster":"old","epoch":1,"addresses":[],"replaceAfterMs":30000,"isClosed":true}'
 const outstandingPerReplica = 32
 
-class Replicas implements AsyncDisposable {
+export class Replicas implements AsyncDisposable {
   readonly #server: PostgresServer
   readonly #processes: NodeProcess[] = []
 
@@ -30,10 +30,14 @@ class Replicas implements AsyncDisposable {
     )
   }
 
-  async join(name: string, hasArchive: boolean): Promise<{ replica: NodeProcess; seconds: number; peakMiB: number }> {
+  async join(
+    name: string,
+    hasArchive: boolean,
+    build?: string,
+  ): Promise<{ replica: NodeProcess; seconds: number; peakMiB: number }> {
     const replica = new NodeProcess(program, ['--expose-gc'])
     this.#processes.push(replica)
-    const options = { url: this.#server.url(), name, hasArchive }
+    const options = { url: this.#server.url(), name, hasArchive, build }
     return { replica, ...(await replica.ask<{ seconds: number; peakMiB: number }>('join', options)) }
   }
 
