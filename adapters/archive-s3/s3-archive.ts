@@ -1,5 +1,6 @@
 /** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials are the client's job. */
 import { messageOf } from '../../lib/base/errors.ts'
+import { runPage } from '../../lib/base/paged-call.ts'
 import { unlessAborted } from '../../lib/base/sleep.ts'
 import type { Archive } from '../../lib/ports/index.ts'
 
@@ -62,11 +63,11 @@ export function s3Archive(s3: S3Api, location: S3Location): Archive {
         const object = await s3.getObject(locate(name), { abortSignal }).catch(ignoreMissingKey)
         return object && ((await object.Body?.transformToByteArray()) ?? new Uint8Array())
       }),
-    async list(signal, runPage = (call) => call(signal)) {
+    async list(signal) {
       const names: string[] = []
       for (let token: string | undefined; ; ) {
         const input = { Bucket, Prefix, ...(token && { ContinuationToken: token }) }
-        const page = await runPage((abortSignal) =>
+        const page = await runPage(signal, (abortSignal) =>
           request(abortSignal, () => s3.listObjectsV2(input, { abortSignal })),
         )
         for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(Prefix.length))

@@ -1,4 +1,6 @@
 /** Replicas with a bootstrap lease and an in-memory archive, on a virtual clock and network. */
+import assert from 'node:assert/strict'
+import { runPage } from '../../lib/base/paged-call.ts'
 import type { JoinOptions } from '../../lib/index.ts'
 import type { Archive } from '../../lib/ports/index.ts'
 import type { VirtualProcess } from '../../lib/testing/process.ts'
@@ -13,6 +15,9 @@ export class ArchivedReplicas extends Replicas {
   objects: Map<string, Uint8Array> | undefined = new Map()
   faultOf: (process: string, call: ArchiveCall, name: string) => LeaseCallFault | undefined = () => undefined
 
+  /** If set, a listing takes this many requests. */
+  pages: number | undefined
+
   constructor(options: Partial<WorldOptions> = {}) {
     const self: { current?: ArchivedReplicas } = {}
     super({
@@ -24,7 +29,7 @@ export class ArchivedReplicas extends Replicas {
   }
 
   get names(): string[] {
-    return [...(this.objects?.keys() ?? [])].filter((name) => name !== 'probe')
+    return [...(this.objects?.keys() ?? [])].filter((name) => !name.startsWith('probe'))
   }
 
   deleteObjects(matches: (name: string) => boolean): void {
@@ -53,7 +58,12 @@ export class ArchivedReplicas extends Replicas {
       description: 'a virtual archive',
       put: (name, bytes) => call('put', name, () => void objects.set(name, Uint8Array.from(bytes))),
       get: (name) => call('get', name, () => objects.get(name)?.slice()),
-      list: () => call('list', '', () => [...objects.keys()]),
+      list: async (signal) => {
+        const list = (): Promise<string[]> => call('list', '', () => [...objects.keys()])
+        if (this.pages === undefined) return list()
+        for (let page = 1; page < this.pages; page += 1) await runPage(signal, list)
+        return runPage(signal, list)
+      },
       delete: (name) => call('delete', name, () => void objects.delete(name)),
     }
     return { archive }
@@ -77,4 +87,12 @@ export async function writeAndClose(replicas: ArchivedReplicas, path: string): P
   await confirm(replicas, replica, path)
   await replicas.close(replica)
   return replicas.lease.text
+}
+
+export async function expectRefusal(replicas: ArchivedReplicas, reason: RegExp, options = {}): Promise<Replica> {
+  const replica = await replicas.start(options)
+  await replicas.advance(20_000)
+  assert.equal(replica.coord.member.role, 'looking')
+  assert.match(replica.coord.explain().reason, reason)
+  return replica
 }

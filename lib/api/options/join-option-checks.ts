@@ -184,6 +184,10 @@ export function checkBootstrap(options: JoinOptions): void {
   }
   checkLease(options.bootstrap)
   checkConflicts(options, 'bootstrap')
+  if (options.restoreFrom !== undefined && options.archive === undefined)
+    throw new TypeError(
+      'joinEnsemble takes either bootstrap or restoreFrom, unless archive is set: without an archive, the snapshot would be restored again each time all replicas have stopped',
+    )
   if (options.role === 'observer')
     throw new TypeError(
       "bootstrap cannot be combined with role: 'observer', because any replica may become the only voter",

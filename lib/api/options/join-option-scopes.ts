@@ -38,7 +38,7 @@ const rules: Readonly<Record<JoinOptionName, OptionRule>> = {
     conflicts: {
       share: 'a shared member always stores its data in the share directory',
       bootstrap:
-        'bootstrap automatically replaces a failed ensemble, which would discard the stored data. To persist data, use the peers option instead of bootstrap',
+        'bootstrap automatically replaces a failed ensemble, which would discard the stored data. To persist data, use the archive option instead of storage, or the peers option instead of bootstrap',
     },
   },
   share: {
@@ -56,8 +56,6 @@ const rules: Readonly<Record<JoinOptionName, OptionRule>> = {
     conflicts: {
       share:
         'stop all processes, then use FileStorage to restore the snapshot into the "store" subdirectory, as described in docs/operations/backups.md',
-      bootstrap:
-        'the snapshot would be restored again each time the ensemble is replaced. To restore a snapshot, use the peers option instead of bootstrap',
     },
   },
   secret: { scope: 'network' },

@@ -105,7 +105,7 @@ export interface JoinOptions<E extends ValueEncoding = ValueEncoding> {
    * A lease through which interchangeable replicas form an ensemble without fixed addresses or persistent volumes, such
    * as `kubernetesLease('orders')` or `postgresLease(pool, 'orders')`. The lease is a small external record that
    * identifies the current ensemble and lists its addresses. This option replaces `peers`, and cannot be combined with
-   * `storage`, `share` or `restoreFrom`.
+   * `storage` or `share`.
    *
    * The ensemble keeps its data in memory only. The data survives rolling deploys, but if all replicas stop at once,
    * everything is lost, including queued jobs, unless `archive` is set.
@@ -167,6 +167,9 @@ export interface JoinOptions<E extends ValueEncoding = ValueEncoding> {
    * listed in `peers` must be running, with empty stores. If the ensemble has already been restored from this file, the
    * option has no effect, so it can stay set across restarts. If any other ensemble already exists, joining rejects
    * with `COORD_NOT_RESTORED`.
+   *
+   * With `bootstrap`, this option needs `archive`. The file is then read only if the archive is empty, the lease records
+   * no archived data and no replica has data. Otherwise it is ignored with a warning.
    */
   readonly restoreFrom?: string | undefined
   /** The transport between members. It is closed when the coord closes. Defaults to WebSocket. */

@@ -1,36 +1,42 @@
-/** Wraps the `Archive` port with timeouts, which also apply if the adapter ignores its signal. */
-import { onAbort } from '../../base/aborts.ts'
-import { sleep, unlessAborted } from '../../base/sleep.ts'
+/** Wraps the `Archive` port with timeouts and retries, so that a call fails only during an outage (rule A11). */
+import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
+import { messageOf } from '../../base/errors.ts'
+import { oneLine } from '../../base/foreign-text.ts'
+import { withPageRunner } from '../../base/paged-call.ts'
 import type { Archive } from '../../ports/archive.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { decodeHead, type Head, type Listing, parseListing } from './layout.ts'
+import { callHedged, type HedgedRequest, NoResponse } from './hedged-call.ts'
+import { decodeHead, type Head, type Listing, objectBytes, parseListing } from './layout.ts'
 
 export interface ArchiveSettings {
   readonly store: Archive
   readonly secrets: readonly string[]
   /** Secrets that are accepted only for restoring. */
   readonly formerSecrets: readonly string[]
+  /** The path of the `restoreFrom` option. */
+  readonly backup?: string | undefined
 }
 
-const deleteMs = 10_000
-/** The timeout of a download or a listing. */
-export const readMs = 30_000
-/** How long a small request may take before it counts as lost. */
-const smallRequestMs = 3000
-export const putMsOf = (bytes: number): number => smallRequestMs + Math.ceil(bytes / 512)
+type Kind = 'put' | 'get' | 'list' | 'page' | 'delete'
 
-type StoreCall<T> = (limit: AbortSignal) => Promise<T>
+const writeMs = 6000
+const readMs = 30_000
+/** The timeout of a listing without pages grows, so that a long listing cannot prevent every restart. */
+const listMs: BackoffRange = { first: readMs, max: 8 * readMs }
+/** A request is slow after twice the latency of the last one of its kind, within this range, plus its transfer time. */
+const slowMs: BackoffRange = { first: 400, max: 3000 }
+const transferMsOf = (bytes: number): number => Math.floor(bytes / 1024)
 
-function requireObject(name: string, bytes: Uint8Array | undefined): Buffer {
-  if (bytes === undefined) throw new Error(`${name} is missing`)
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-}
+export const describeFailure = (error: unknown): string => oneLine(messageOf(error)).slice(0, 1000).replace(/\.$/, '')
 
 export class ArchiveStore {
   readonly description: string
-  isClosing = false
+  /** The number of uploads that succeeded only when they were repeated. */
+  repeatedPuts = 0
   readonly #port: Archive
   readonly #clock: Clock
+  readonly #latencyMs = new Map<Kind, number>()
+  #listMs = listMs.first
 
   constructor(port: Archive, clock: Clock) {
     this.description = port.description
@@ -39,72 +45,64 @@ export class ArchiveStore {
   }
 
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
-    return this.#call(putMsOf(bytes.length), signal, (limit) => this.#port.put(name, bytes, limit))
+    const timeoutMs = writeMs + 4 * transferMsOf(bytes.length)
+    return this.#call('put', timeoutMs, signal, (limit) => this.#port.put(name, bytes, limit), bytes.length)
   }
 
-  async get(name: string, signal: AbortSignal): Promise<Buffer> {
-    return requireObject(name, await this.#call(readMs, signal, (limit) => this.#port.get(name, limit)))
+  async get(name: string, signal: AbortSignal, expectedBytes: number = objectBytes): Promise<Buffer> {
+    const bytes = await this.#call('get', readMs, signal, (limit) => this.#port.get(name, limit), expectedBytes)
+    if (bytes === undefined) throw new Error(`${name} is missing`)
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
   async getHead(name: string, signal: AbortSignal): Promise<Head> {
-    const bytes = await this.#callHedged(readMs, signal, (limit) => this.#port.get(name, limit))
-    return decodeHead(name, requireObject(name, bytes))
+    return decodeHead(name, await this.get(name, signal, 0))
   }
 
-  async list(signal: AbortSignal, timeoutMs: number = readMs): Promise<Listing> {
-    return parseListing(await this.#callHedged(timeoutMs, signal, (limit) => this.#port.list(limit)))
-  }
-
-  /** Makes one call of each kind. The written object is never deleted, because other processes are reading it. */
-  async probe(signal: AbortSignal): Promise<void> {
-    await this.put('probe', Buffer.from('embedded-coord'), signal)
-    await this.get('probe', signal)
-    await this.list(signal)
-    await this.delete('probe.missing', signal)
-  }
-
-  delete(name: string, signal: AbortSignal): Promise<void> {
-    return this.#call(deleteMs, signal, (limit) => this.#port.delete(name, limit))
+  /** `onPage` is called after each page, if the adapter lists in pages. */
+  async list(signal: AbortSignal, onPage?: () => void): Promise<Listing> {
+    const startedAt = this.#clock.now()
+    try {
+      const names = await this.#call('list', this.#listMs, signal, (limit, stopHedging) =>
+        this.#port.list(
+          withPageRunner(limit, async (request) => {
+            stopHedging()
+            const page = await this.#call('page', readMs, limit, (pageLimit) => request(pageLimit))
+            onPage?.()
+            return page
+          }),
+        ),
+      )
+      this.#listMs = nextBackoffMs(listMs, Math.round(this.#clock.now() - startedAt))
+      return parseListing(names)
+    } catch (error) {
+      if (error instanceof NoResponse) this.#listMs = nextBackoffMs(listMs, this.#listMs)
+      throw error
+    }
   }
 
   /**
-   * While the member closes, repeats a read whose first request is pending, and takes the first result. A slow read
-   * needs its long timeout, but the last upload waits for these reads, and a lost request would outlast `close()`.
-   * The interval grows, because the repetitions of a slow read occupy connections that the upload needs.
+   * Makes one call of each kind. All processes write the same object, so that an interrupted probe leaves no garbage. If
+   * that fails, the store may be limiting the writes per key, so the process uses a name with its `id`.
    */
-  async #callHedged<T>(ms: number, signal: AbortSignal, call: StoreCall<T>): Promise<T> {
-    signal.throwIfAborted()
-    const race = new AbortController()
-    const release = onAbort(signal, () => race.abort(signal.reason))
-    const repeat = async (resolve: (result: T) => void): Promise<void> => {
-      for (let requests = 1; !race.signal.aborted; ) {
-        await sleep(this.#clock, requests * smallRequestMs, race.signal)
-        if (!this.isClosing) continue
-        requests += 1
-        this.#call(ms, race.signal, call).then(resolve, () => {})
-      }
-    }
-    try {
-      return await new Promise<T>((resolve, reject) => {
-        this.#call(ms, race.signal, call).then(resolve, reject)
-        void repeat(resolve)
-      })
-    } finally {
-      race.abort()
-      release()
-    }
+  async probe(id: string, signal: AbortSignal): Promise<void> {
+    const write = (name: string): Promise<string> =>
+      this.put(name, Buffer.from('embedded-coord'), signal).then(() => name)
+    await this.list(signal)
+    await this.get(await write('probe').catch(() => write(`probe.${id}`)), signal, 0)
+    await this.delete(`probe.${id}`, signal)
   }
 
-  async #call<T>(ms: number, signal: AbortSignal, call: StoreCall<T>): Promise<T> {
-    signal.throwIfAborted()
-    const limit = new AbortController()
-    const timer = this.#clock.setTimer(ms, () => limit.abort(new Error(`no response within ${ms} ms`)))
-    const release = onAbort(signal, () => limit.abort(signal.reason))
-    try {
-      return await unlessAborted(call(limit.signal), limit.signal)
-    } finally {
-      timer.cancel()
-      release()
+  delete(name: string, signal: AbortSignal): Promise<void> {
+    return this.#call('delete', readMs / 3, signal, (limit) => this.#port.delete(name, limit))
+  }
+
+  #call<T>(kind: Kind, timeoutMs: number, signal: AbortSignal, request: HedgedRequest<T>, bytes = 0): Promise<T> {
+    const hedgeMs = nextBackoffMs(slowMs, this.#latencyMs.get(kind) ?? 0) + transferMsOf(bytes)
+    const onSuccess = (durationMs: number, isRepetition: boolean): void => {
+      this.#latencyMs.set(kind, durationMs - transferMsOf(bytes))
+      if (isRepetition && kind === 'put') this.repeatedPuts += 1
     }
+    return callHedged({ clock: this.#clock, signal, timeoutMs, hedgeMs, onSuccess }, request)
   }
 }

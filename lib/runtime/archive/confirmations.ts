@@ -10,7 +10,8 @@ import type { Peer } from '../../core/peer.ts'
 import type { MemberId } from '../../core/zab/configuration.ts'
 import type { Message, MessageOf } from '../../core/zab/message.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
-import { type Archiver, canArchive, isLeading } from './archiver.ts'
+import type { Archiver } from './archiver.ts'
+import { isLeading } from './source.ts'
 
 export interface ConfirmationsContext {
   readonly clock: Clock
@@ -50,8 +51,6 @@ export class Confirmations {
 
   /** Why the ensemble does not write to the archive, or undefined if it does. */
   get inactivity(): string | undefined {
-    const peer = this.#context.peer()
-    if (peer.status.serving && !canArchive(peer)) return 'archiving starts when no voter runs an earlier release'
     return this.#report?.isActive === false ? 'the leader was started without the archive option' : undefined
   }
 
@@ -61,8 +60,11 @@ export class Confirmations {
   }
 
   get lagMs(): number {
-    const peer = this.#context.peer()
-    return (isLeading(peer) ? this.#context.archiver?.lagMs : this.#report?.lagMs) ?? 0
+    return this.#context.archiver?.lagMs ?? 0
+  }
+
+  get confirmed(): Zxid {
+    return this.#confirmed
   }
 
   /** Whether any member is waiting for entries that have not been uploaded. */
@@ -109,6 +111,7 @@ export class Confirmations {
     const peer = this.#context.peer()
     if (message.type === 'archiveReport') {
       this.#report = { ...message, failure: message.failure && oneLine(message.failure) }
+      if (this.#context.archiver !== undefined) this.#context.archiver.leaderLagMs = message.lagMs
       this.#confirm(message.confirmed)
       // Keep the unarchived entries, so that this member needs no snapshot if it becomes the leader.
       peer.zab.log.keptAfter = message.isActive ? this.#confirmed : undefined
@@ -156,7 +159,7 @@ export class Confirmations {
   #query(): void {
     const { archiver, peer, send } = this.#context
     const { role } = peer().zab
-    if (archiver === undefined || role.name !== 'following' || !peer().status.serving || !canArchive(peer())) return
+    if (archiver === undefined || role.name !== 'following' || !peer().status.serving) return
     send(role.leader.id, { type: 'archiveQuery', wanted: this.#waiters.size > 0 ? this.#wanted : zxidZero })
   }
 

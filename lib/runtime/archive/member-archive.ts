@@ -7,7 +7,9 @@ import type { MemberOptions } from '../member-options.ts'
 import { type ArchiveSettings, ArchiveStore } from './archive-store.ts'
 import { Archiver } from './archiver.ts'
 import { Confirmations, type ConfirmationsContext } from './confirmations.ts'
+import { Failover, type FailoverContext } from './failover.ts'
 import { Restorer } from './restorer.ts'
+import { isLeading } from './source.ts'
 
 /** A member's view of its archive. */
 export interface ArchiveStatus {
@@ -21,7 +23,9 @@ export interface ArchiveStatus {
   readonly isRestoring: boolean
 }
 
-export interface MemberArchiveContext extends Pick<ConfirmationsContext, 'peer' | 'send'> {
+export interface MemberArchiveContext
+  extends Pick<ConfirmationsContext, 'peer' | 'send'>,
+    Pick<FailoverContext, 'request'> {
   readonly options: Pick<MemberOptions, 'clock' | 'entropy'>
   readonly archive?: ArchiveSettings | undefined
   readonly step: (input: Input) => void
@@ -30,9 +34,10 @@ export interface MemberArchiveContext extends Pick<ConfirmationsContext, 'peer' 
 
 export class MemberArchive {
   readonly confirmations: Confirmations
-  /** Undefined without the `archive` option, like `restorer`. */
+  /** Undefined without the `archive` option, like `restorer` and `failover`. */
   readonly archiver: Archiver | undefined
   readonly restorer: Restorer | undefined
+  readonly failover: Failover | undefined
   readonly #context: MemberArchiveContext
   readonly #protocol: LeaseProtocol
   #isStarted = false
@@ -43,8 +48,8 @@ export class MemberArchive {
     const { clock } = options
     this.#context = context
     this.#protocol = protocol
-    if (settings !== undefined) {
-      const store = new ArchiveStore(settings.store, clock)
+    const store = settings && new ArchiveStore(settings.store, clock)
+    if (settings !== undefined && store !== undefined) {
       this.restorer = new Restorer({ clock, store, settings, warn, onRestored: wake })
       this.archiver = new Archiver({
         ...context,
@@ -60,17 +65,24 @@ export class MemberArchive {
     }
     const renewedMark: ConfirmationsContext['renewedMark'] = () => protocol.renewedMark(clock.now())
     this.confirmations = new Confirmations({ clock, archiver: this.archiver, peer, send, renewedMark })
+    this.failover = store && new Failover({ ...context, store, confirmations: this.confirmations })
   }
 
   get status(): ArchiveStatus | undefined {
     const { archive } = this.#context
     if (archive === undefined) return undefined
     const { inactivity, failure, lagMs = 0 } = this.#isStarted ? this.confirmations : ({} as Partial<Confirmations>)
+    const maintenance = this.#isStarted && isLeading(this.#context.peer()) ? this.archiver?.maintenance : undefined
     return {
       description: archive.store.description,
       lagMs,
       failure:
-        inactivity ?? failure ?? this.archiver?.failure ?? this.archiver?.accessFailure ?? this.restorer?.failure,
+        inactivity ??
+        failure ??
+        this.archiver?.failure ??
+        this.failover?.accessFailure ??
+        this.restorer?.failure ??
+        maintenance?.failure,
       isRestoring: this.restorer?.isProgressing === true,
     }
   }
@@ -100,11 +112,14 @@ export class MemberArchive {
     this.restorer?.onServingChanged(this.#context.peer().status.serving)
     this.archiver?.onServingChanged(this.#context.peer())
     this.confirmations.onServingChanged()
+    this.failover?.onServingChanged()
   }
 
   stop(): void {
     this.restorer?.reset()
+    this.restorer?.stopWatching()
     this.archiver?.stop()
+    this.failover?.stop()
     this.confirmations.stop()
   }
 }

@@ -1,5 +1,5 @@
 /** Rebuilds the replicated state from a chain: reads its snapshot, and replays the log that follows it. */
-import { CoordError, hasCode, messageOf } from '../../base/errors.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
 import { formatZxid } from '../../base/zxid.ts'
 import { ReplicatedState } from '../../core/state/apply.ts'
 import { TreeRestoration } from '../../core/state/restoration.ts'
@@ -12,7 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { decodeBatch } from '../../wire/log.ts'
 import { type ByteSource, readSnapshot } from '../store/snapshot-file.ts'
 import type { ArchiveStore } from './archive-store.ts'
-import { type Chain, type Head, listPartNames, objectBytes, splitRecords } from './layout.ts'
+import { type Chain, DamagedObject, type Head, listPartNames, objectBytes, splitRecords } from './layout.ts'
 
 export interface Replayed {
   readonly state: ReplicatedState
@@ -45,7 +45,7 @@ export async function replayChain(
   const parts = concatenate(download(store, partObjects, signal), nextSlice)
   const { clusterId, takenAt } = await readSnapshot(parts, signal, undefined, tree).catch((cause: unknown) => {
     if (hasCode(cause, 'COORD_SNAPSHOT_DAMAGED'))
-      throw new CoordError('COORD_SNAPSHOT_DAMAGED', `the snapshot of ${head.name} is damaged`, { cause })
+      throw new DamagedObject(head.name, `the snapshot of ${head.name}`, { cause })
     throw new Error(`the snapshot ${head.name} could not be read: ${messageOf(cause)}`, { cause })
   })
   const state = new ReplicatedState(tree.finish())

@@ -152,6 +152,100 @@ describe('a clean stop with an archive', () => {
       assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
     })
 
+  it('uses its whole timeoutMs to outlast an outage', async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    failPuts(replicas)
+    await replicas.until(replica.coord.create('/last', 1))
+    const closing = replica.coord.close({ timeoutMs: 90_000 })
+    await replicas.advance(110_000)
+    heal(replicas)
+    await replicas.until(closing)
+    assert.ok(await has(replicas, await replicas.join(), '/last'))
+  })
+
+  for (const trouble of ['a hung store and lease', 'slow uploads', 'a second call'])
+    it(`ends within timeoutMs plus 30 s with ${trouble}, and leaves the record open`, async () => {
+      await using replicas = new ArchivedReplicas({ join: { replaceAfterMs: 30_000 } })
+      const replica = await replicas.join()
+      const { coord } = replica
+      await confirm(replicas, replica, '/first')
+      replicas.faultOf = () => (trouble === 'slow uploads' ? { requestMs: 10_000 } : { failure: 'dropped' })
+      const writes = trouble === 'slow uploads' ? 20 : 1
+      for (let count = 0; count < writes; count += 1) await replicas.until(coord.setData('/first', 'x'.repeat(1e6)))
+      if (trouble === 'a hung store and lease') replicas.cutFromLease(replica)
+      const rejected = assert.rejects(
+        coord.durably(() => {}),
+        { code: 'COORD_NOT_ARCHIVED' },
+      )
+      if (trouble === 'a second call') void coord.close({ timeoutMs: 90_000 })
+      const deadline = replicas.now + 31_000
+      await replicas.until(Promise.all([coord.close({ timeoutMs: 1000 }), rejected]))
+      assert.ok(replicas.now <= deadline)
+      assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
+      assert.equal(replicas.record.isClosed, undefined)
+    })
+
+  it('waits for durably calls, also of a namespace, but not for later ones', async () => {
+    await using replicas = new ArchivedReplicas()
+    const { coord } = await replicas.join()
+    replicas.faultOf = () => ({ requestMs: 1000 })
+    const calls = [coord, coord.namespace('/shop')].map((client, index) =>
+      client.durably(() => coord.create(`/${index}`, 1).then(() => coord.create(`/${index}/child`, 1))),
+    )
+    const startedAt = replicas.now
+    const closing = coord.close({ timeoutMs: 60_000 })
+    void coord.durably(() => new Promise(() => {})).catch(() => {})
+    await replicas.until(Promise.all([...calls, closing]))
+    assert.ok(replicas.now - startedAt < 15_000)
+  })
+
+  it('keeps the process alive after unref()', async () => {
+    await using replicas = new ArchivedReplicas()
+    const { coord, machine } = await replicas.join()
+    const refs: boolean[] = []
+    machine.process.clock.setRef = (isHeld) => refs.push(isHeld)
+    await replicas.until(coord.unref().close())
+    assert.deepEqual(refs, [false, true, false])
+  })
+
+  it('deletes the objects of earlier short runs', async () => {
+    await using replicas = new ArchivedReplicas()
+    replicas.faultOf = (_, call) => (call === 'list' || call === 'delete' ? { requestMs: 150 } : undefined)
+    for (let run = 0; run < 6; run += 1) await writeAndClose(replicas, `/${run}`)
+    assert.equal(replicas.names.filter((name) => name.includes('.part.')).length, 1)
+  })
+
+  for (const failure of ['rejected', 'dropped'] as const)
+    for (const order of ['012', '102', '120', '201'])
+      it(`keeps the writes of a leader whose calls are ${failure}, if the replicas close in the order ${order} @slow`, async () => {
+        for (const delayMs of [0, 8000]) {
+          await using replicas = new ArchivedReplicas()
+          const all = await replicas.three()
+          await confirm(replicas, all[0], '/first')
+          replicas.faultOf = (process) => (process === all[0].name ? { failure } : undefined)
+          await replicas.until(all[0].coord.create('/last', 1))
+          await replicas.advance(delayMs)
+          for (const index of order) await replicas.close(all[Number(index)] as Replica)
+          assert.ok(await has(replicas, await replicas.join(), '/last'))
+        }
+      })
+
+  it('keeps the writes of a leader that never had access, if the last replica with access closes', async () => {
+    await using replicas = new ArchivedReplicas()
+    const [healthy, second, third] = await replicas.three()
+    await confirm(replicas, healthy, '/first')
+    replicas.faultOf = (process) => (process === healthy.name ? undefined : { failure: 'rejected' })
+    await replicas.until(healthy.coord.transferLeadership(third.name))
+    await replicas.until(healthy.coord.create('/last', 1))
+    await replicas.advance(3000)
+    await replicas.close(healthy)
+    replicas.crash(second, third)
+    heal(replicas)
+    assert.ok(await has(replicas, await replicas.join(), '/last'))
+  })
+
   it('holds off a successor until a long upload has ended @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const old = await replicas.join()

@@ -5,19 +5,18 @@ import { joinEnsemble } from 'embedded-coord'
 import { epochOf } from '../../../lib/base/zxid.ts'
 import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import { parseListing } from '../../../lib/runtime/archive/layout.ts'
-import { ArchivedReplicas, confirm, failPuts, has, heal, writeAndClose } from '../../support/archived-replicas.ts'
-import type { Replica } from '../../support/replicas.ts'
+import {
+  ArchivedReplicas,
+  confirm,
+  expectRefusal,
+  failPuts,
+  has,
+  heal,
+  writeAndClose,
+} from '../../support/archived-replicas.ts'
 
 const ignore = (): void => {}
 const forever = (): Promise<never> => new Promise(ignore)
-
-async function expectRefusal(replicas: ArchivedReplicas, reason: RegExp, options = {}): Promise<Replica> {
-  const replica = await replicas.start(options)
-  await replicas.advance(20_000)
-  assert.equal(replica.coord.member.role, 'looking')
-  assert.match(replica.coord.explain().reason, reason)
-  return replica
-}
 
 describe('the archive', () => {
   it('keeps every acknowledged write through a clean stop, but no session', async () => {
@@ -621,7 +620,7 @@ describe('the archive', () => {
     await replicas.join()
     replicas.faultOf = (process, call) => (process === 'r2' && call === 'get' ? { failure: 'rejected' } : undefined)
     const follower = await replicas.join()
-    await replicas.advance(500)
+    await replicas.advance(1500)
     assert.match(follower.warnings.join(), /this replica cannot use the archive.*access denied/)
     assert.equal(follower.coord.explain().bootstrapLease?.archive?.failure, 'access denied')
   })

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { createRequire } from 'node:module'
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server, Socket } from 'node:net'
 import { joinEnsemble } from 'embedded-coord'
 import { type S3Api, s3Archive } from 'embedded-coord/adapters/archive-s3'
 import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
@@ -13,12 +13,14 @@ import { connect as connectClient } from 'embedded-coord/client'
 import type { Archive, BootstrapLease } from 'embedded-coord/ports'
 import { archiveSuite } from 'embedded-coord/suites'
 import pg from 'pg'
+import { withPageRunner } from '../../../lib/base/paged-call.ts'
 import { stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
 import { programPath, requireStore } from '../bootstrap-lease/programs.ts'
+import { followBackupGuide } from './backup-guide.ts'
 
 const { signal } = new AbortController()
 let sdkFolder: string | undefined
@@ -103,6 +105,36 @@ describe('postgresArchive, with a real PostgreSQL server', () => {
     await put()
   })
 
+  it('leaves no server connection waiting for a locked table', async () => {
+    const archive = postgresArchive(pool, 'locked')
+    await archive.list(signal)
+    const migration = new pg.Client({ connectionString: server.url() })
+    await migration.connect()
+    await using _ = { [Symbol.asyncDispose]: () => migration.end() }
+    await migration.query('begin; lock table coord_archive_objects')
+    const calls = [
+      archive.put('a', new Uint8Array(1), signal),
+      archive.get('a', signal),
+      archive.list(signal),
+      archive.delete('a', signal),
+    ]
+    await Promise.all(calls.map((call) => assert.rejects(call, /lock timeout.*pg_stat_activity/)))
+  })
+
+  it('replaces a silent connection when its call is aborted', async () => {
+    const sockets: Socket[] = []
+    const stream = (): Socket => sockets[sockets.push(new Socket()) - 1] as Socket
+    const single = new pg.Pool({ connectionString: server.url(), max: 1, stream }).on('error', () => {})
+    await using _ = { [Symbol.asyncDispose]: () => single.end() }
+    const archive = postgresArchive(single, 'silent')
+    await archive.list(signal)
+    sockets.at(-1)?.pause()
+    await assert.rejects(archive.list(AbortSignal.timeout(100)), { name: 'TimeoutError' })
+    assert.deepEqual(await archive.list(signal), [])
+  })
+
+  it('supports the procedures of the backup guide', () => followBackupGuide((name) => postgresArchive(pool, name)))
+
   it('keeps the data of a service that scales to zero', () => scaleToZero(postgresArchive(pool, 'service')))
 })
 
@@ -175,6 +207,11 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
     },
   })
 
+  it('supports the procedures of the backup guide', function () {
+    requireStore(this, 'postgres')
+    return followBackupGuide((prefix) => s3Archive(s3, { bucket: 'shop', prefix }))
+  })
+
   it('does not mistake a missing bucket for an empty archive', async () => {
     const archive = s3Archive(s3, { bucket: 'missing', prefix: 'orders' })
     await assert.rejects(archive.list(signal), /bucket does not exist/)
@@ -220,6 +257,21 @@ describe('s3Archive, with the AWS SDK and scripted responses', () => {
       responses.push([200, body])
       await assert.rejects(archive.list(signal), /not a complete listing/)
     }
+  })
+
+  it('names the HTTP status of a proxy, and the remedy for a rejected checksum', async () => {
+    responses.push([413, '<html><h1>Too large</h1><hr></html>'], [403, failure('SignatureDoesNotMatch')])
+    await assert.rejects(archive.put('a', new Uint8Array(1), signal), /HTTP status 413/)
+    await assert.rejects(archive.put('a', new Uint8Array(1), signal), /requestChecksumCalculation/)
+  })
+
+  it('lets the caller repeat a single page', async () => {
+    const token = '<NextContinuationToken>t</NextContinuationToken>'
+    responses.push([200, page('a', true, token)], [400, failure('Unknown')], [200, page('b', false)])
+    const repeating = withPageRunner(new AbortController().signal, (request) =>
+      request(signal).catch(() => request(signal)),
+    )
+    assert.deepEqual(await archive.list(repeating), ['a', 'b'])
   })
 
   it('distinguishes a missing object from a denied request', async () => {

@@ -5,6 +5,8 @@
  * - Every leader has every write that `durably` confirmed, and after a clean stop every acknowledged write.
  * - No leader has a write of the other environment.
  * - A step of a confirmed job always has the same key, and never runs again once the next step has started.
+ * - While single requests fail or hang, and through a rolling deploy, every `durably` call resolves.
+ * - If only the leader has lost access to the store, `durably` works again within 30 s.
  * - Once the faults end, the replicas serve, finish every confirmed job, and confirm a new write.
  */
 import assert from 'node:assert/strict'
@@ -50,9 +52,13 @@ class Run {
 
   async run(): Promise<void> {
     await this.#recover()
-    for (let episode = 0; episode < episodes; episode += 1) {
+    for (let episode = 0; episode <= episodes; episode += 1) {
       await this.#pass(1500)
-      const [name, fault] = this.#random.pick(Object.entries(this.#faults()))
+      // Every seed ends with a fault that tests the availability of `durably`.
+      const faults = Object.entries(this.#faults()).filter(
+        ([name]) => episode < episodes || /routine|without access/.test(name),
+      )
+      const [name, fault] = this.#random.pick(faults)
       this.#note(`fault: ${name}`)
       await fault()
       this.#archiveFault = undefined
@@ -111,6 +117,36 @@ class Run {
           await replicas.close(old)
         }
       },
+      'routine failures during a rolling deploy': async () => {
+        await this.#awaitDurably(60_000)
+        const failedAt = new Map<string, number>()
+        // Failures in close succession would be an outage.
+        this.#archiveFault = (process) => {
+          if (replicas.now - (failedAt.get(process) ?? 0) < 500 || !random.chance(0.15)) return undefined
+          failedAt.set(process, replicas.now)
+          return { failure: random.pick(['rejected', 'dropped']) }
+        }
+        for (const old of [...this.#running]) {
+          await this.#start()
+          await this.#recover()
+          const calls: Promise<unknown>[] = []
+          for (let count = 0; count < 15; count += 1) {
+            await this.#pass(200)
+            const call = this.#confirm(count === 14 ? old : random.pick(this.#running))
+            calls.push(call.catch((error: unknown) => this.#violations.push(`durably rejected: ${String(error)}`)))
+          }
+          this.#running = this.#running.filter((replica) => replica !== old)
+          await replicas.until(Promise.all([old.coord.close({ timeoutMs: 10_000 }), ...calls]))
+        }
+      },
+      'a leader without access to the store': async () => {
+        if (this.#running.length < 2) await this.#start()
+        await this.#awaitDurably(60_000)
+        const failure = random.pick(['rejected', 'dropped'] as const)
+        const name = this.#running.find(({ coord }) => coord.member.role === 'leader')?.name
+        this.#archiveFault = (process) => (process === name ? { failure } : undefined)
+        await (random.chance(0.5) ? this.#awaitDurably(30_000) : this.#pass(20_000))
+      },
       'an outage of the store': () => thenMaybeCrash(() => ({ failure: random.pick(['rejected', 'dropped']) })),
       'a slow store': () =>
         thenMaybeCrash(() => ({ requestMs: random.between(0, 1200), replyMs: random.between(0, 1200) })),
@@ -159,6 +195,23 @@ class Run {
           await replicas.advance(5000)
         }
       },
+    }
+  }
+
+  async #confirm({ coord }: Replica): Promise<void> {
+    this.#count += 1
+    const path = `/w${this.#count}`
+    await coord.durably(() => this.#write(coord, path))
+    this.#required.add(path)
+  }
+
+  /** Requires that every replica confirms a write in time. */
+  async #awaitDurably(limitMs: number): Promise<void> {
+    const deadline = this.#replicas.now + limitMs
+    for (let isAvailable = false; !isAvailable; await this.#replicas.advance(1000)) {
+      const results = await this.#replicas.until(Promise.allSettled(this.#running.map((one) => this.#confirm(one))))
+      isAvailable = results.every(({ status }) => status === 'fulfilled')
+      assert.ok(this.#replicas.now <= deadline, `durably is unavailable for more than ${limitMs} ms`)
     }
   }
 
