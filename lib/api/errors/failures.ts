@@ -59,6 +59,8 @@ function hintFor(
   if (path === undefined || failed === undefined) return undefined
   const option = (text: string): string => (failed === operation ? `, or use ${text}` : '')
   const parent = parentOf(path)
+  if (code === 'COORD_NO_NODE' && failed.type === 'create' && parent === '/' && path !== '/' && path !== failed.path)
+    return `${parentOf(failed.path)}, the root of the namespace and parent of ${path}: create it first${option('{ parents: true }')}`
   if (code === 'COORD_NO_NODE' && failed.type === 'create')
     return `${parent}, the parent of ${path}: create it first${option('{ parents: true }')}`
   if (code === 'COORD_NO_CHILDREN_FOR_EPHEMERALS') return `${parent}, the parent of ${path}`

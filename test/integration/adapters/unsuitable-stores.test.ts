@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { ClassicLevel } from 'classic-level'
+import { MemoryLevel } from 'memory-level'
+import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
+import { createTestEnsemble, memoryStorage } from '../../../lib/testing/index.ts'
+import { capturedWarnings } from '../../support/system-faults.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
+
+describe('a store that a member would not write to', () => {
+  it('causes a warning if its database is on disk', async () => {
+    using warnings = capturedWarnings()
+    using folder = new TempFolder()
+    const db = new ClassicLevel(folder.path)
+    levelStorage(db.sublevel('coord'), { durable: false })
+    await db.close()
+    assert.match(warnings.messages.join(), /writes nothing to the store .* durable: false/)
+  })
+
+  it('causes a warning if an unknown database declares no permanence, unless the application decides', () => {
+    using warnings = capturedWarnings()
+    for (const durable of [undefined, false, true])
+      levelStorage({ supports: { permanence: false } } as Level, { durable })
+    assert.deepEqual(
+      warnings.messages.map((message) => message.includes('supports.permanence')),
+      [true],
+    )
+  })
+
+  it('causes a warning if a custom adapter omits `durable`', async () => {
+    using warnings = capturedWarnings()
+    await using _coord = await joinEnsemble({ storage: { ...memoryStorage(), durable: undefined as never } })
+    assert.match(warnings.messages.join(), /lacks the property durable/)
+  })
+
+  it('causes no warning for a MemoryLevel, its sublevels and subclasses, or a test ensemble', async () => {
+    using warnings = capturedWarnings()
+    for (const storage of [new MemoryLevel(), new MemoryLevel().sublevel('a'), new (class extends MemoryLevel {})()])
+      await (await joinEnsemble({ storage })).close()
+    await using _ensemble = await createTestEnsemble()
+    assert.deepEqual(warnings.messages, [])
+  })
+})
