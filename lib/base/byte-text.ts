@@ -1,5 +1,5 @@
 /** Formats a size for messages, such as "1.5 MiB". */
 export function bytesText(bytes: number): string {
-  const [unit, name] = bytes < 2 ** 20 ? [2 ** 10, 'KiB'] : [2 ** 20, 'MiB']
-  return `${Number((bytes / unit).toFixed(1))} ${name}`
+  const mib = bytes / 2 ** 20
+  return mib < 1 ? `${Math.ceil(bytes / 1024)} KiB` : `${Number(mib.toFixed(mib < 10 ? 1 : 0))} MiB`
 }

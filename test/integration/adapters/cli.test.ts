@@ -44,6 +44,7 @@ describe('embedded-coord CLI', () => {
     const { code, out } = await cli(['status'])
     assert.equal(code, 0)
     assert.match(out, /^quorum available: the leader is one \(epoch \d+, 1 voters?\)\n/)
+    assert.match(out, /^memory: [\d.]+ [KM]iB of [\d.]+ MiB \(member one\)$/m)
     const { serving, leader, members } = await json<EnsembleStatus>('status')
     assert.deepEqual([serving, leader, members.map(({ name }) => name)], [true, 'one', ['one']])
   })
