@@ -31,12 +31,12 @@ export function rejectsGrowth(context: PressureContext): boolean {
 }
 
 /**
- * Whether a queue with these folders rejects a new item. Long queues do so before the budget is used up, which leaves
- * room for the writes of the work that drains them.
+ * Whether a queue with these folders rejects a new item. Queues do so before the budget is used up, which leaves
+ * room for the writes of the work that drains them. Long queues are first, because that work may feed other queues.
  */
 export function rejectsWork(context: PressureContext, ...folders: readonly (Znode | undefined)[]): boolean {
   const { pressure } = context.stamp
-  return pressure !== undefined && (pressure.isFull || folders.some(isBacklog)) && reject(context)
+  return pressure !== undefined && (pressure.includesShortQueues || folders.some(isBacklog)) && reject(context)
 }
 
 export function rejectsCreate(context: PressureContext, { path, mode }: CreateOperation, parent?: Znode): boolean {

@@ -22,6 +22,7 @@ export const noBudget: StateSize = { heap: unlimited, memory: unlimited, disk: u
 
 /** The share of a budget from which long queues reject new work. */
 export const backlogShare = 0.9
+const shortQueueShare = 0.95
 /** The heap of a job that is too large to be packed. */
 const heapPerChangeMax = 700
 
@@ -34,6 +35,13 @@ const shareOf = (used: StateSize, budget: StateSize): number =>
 /** Expresses the limits for the heap and for all memory as one size, for data of the current shape. */
 export const memoryBytesOf = (used: StateSize, budget: StateSize): number =>
   Math.min(budget.memory, Math.round((budget.heap / used.heap) * used.memory))
+
+/** Only a default budget limits the heap. Raising `memoryBudget` would then be the wrong remedy, so name the source. */
+export function describeMemory(used: StateSize, budget: StateSize): string {
+  const bytes = memoryBytesOf(used, budget)
+  if (budget.heap === unlimited) return bytesText(bytes)
+  return `${bytesText(bytes)}, derived from ${bytes < budget.memory ? 'the heap limit, --max-old-space-size' : "the container's memory limit"}`
+}
 
 /** The parts of a member's state that the budgets read. */
 interface BudgetContext {
@@ -100,14 +108,16 @@ export class Budgets {
         const share = memoryShareOf(used, budgetOf(member))
         if (share < highest) continue
         highest = share
-        budget = `the memoryBudget of member ${member.name} (${bytesText(memoryBytesOf(used, budgetOf(member)))})`
+        budget = `the memoryBudget of member ${member.name} (${describeMemory(used, budgetOf(member))})`
       }
       // A full disk stops its member but not the application, so it is enough that a quorum has room.
       const voter = voters.toSorted((a, b) => budgetOf(b).disk - budgetOf(a).disk)[Math.floor(voters.length / 2)]
       if (voter === undefined || used.disk / budgetOf(voter).disk < highest) continue
       highest = used.disk / budgetOf(voter).disk
-      budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data)`
+      budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data, its next checkpoint and the log)`
     }
-    return budget === undefined ? undefined : { isFull: highest >= 1, budget }
+    return budget === undefined
+      ? undefined
+      : { isFull: highest >= 1, includesShortQueues: highest >= shortQueueShare, budget }
   }
 }

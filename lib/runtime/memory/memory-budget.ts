@@ -2,6 +2,7 @@
 import { bytesText } from '../../base/byte-text.ts'
 import {
   backlogShare,
+  describeMemory,
   memoryBytesOf,
   memoryShareOf,
   noBudget,
@@ -93,7 +94,7 @@ export class MemoryBudget {
     const isFull = this.#crosses('full', share / backlogShare)
     if (!isEarly && !isFull) return
     this.#warn(
-      `the data takes ${Math.floor(100 * share)}% of this member's memoryBudget (${bytesText(memoryBytesOf(used, this.limit))}). Long queues reject new work from ${100 * backlogShare}%, and all growth is rejected from 100%. Drain the queues, delete data or raise the budget`,
+      `the data takes ${Math.floor(100 * share)}% of this member's memoryBudget (${describeMemory(used, this.limit)}). Long queues reject new work from ${100 * backlogShare}%, and all growth is rejected from 100%. Drain the queues, delete data or raise that limit`,
     )
   }
 

@@ -156,6 +156,32 @@ describe('the memory budget @slow', () => {
     assert.equal(await ensemble.until(coord.claim('task')), false)
   })
 
+  it('leaves room for handlers if the backlog consists of short queues', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const [coord] = ensemble.coords
+    const accepted = await fill(ensemble, (index) => coord.jobs(`tenant-${index % 4}`).submit(value))
+    for (let index = 0; index < 4; index++)
+      await ensemble.until(coord.jobs(`tenant-${index}`).work((_, run) => coord.claim(run.id)))
+    await ensemble.advance(30_000)
+    assert.equal((await ensemble.until(coord.exists('/claims')))?.numChildren, accepted)
+  })
+
+  it('reaches the job that frees memory behind many postponed jobs', async () => {
+    await using ensemble = await createTestEnsemble({ ...options, size: 1 })
+    const [coord] = ensemble.coords
+    const jobs = coord.jobs('mails')
+    const writers = await ensemble.until(Promise.all(Array.from({ length: 50 }, () => jobs.submit('write'))))
+    await ensemble.until(jobs.submit('free'))
+    await fill(ensemble, ballastOf(coord))
+    await ensemble.until(
+      jobs.work(
+        (kind, run) => (kind === 'write' ? coord.claim(run.id) : coord.delete('/ballast', { recursive: true })),
+        { capacity: 1 },
+      ),
+    )
+    assert.ok((await ensemble.until(Promise.all(writers.map((job) => job.result())), 300_000)).every(Boolean))
+  })
+
   it('limits a burst to the budget and one batch', async () => {
     await using ensemble = await createTestEnsemble(options)
     const [coord] = ensemble.coords

@@ -247,7 +247,7 @@ export class ModelTree {
     this.#changes = []
     this.#identities = identities
     this.#freed = new Map()
-    const budget = { isFull: stamp.pressure?.isFull === true && !isExempt(operation), hasRejected: false }
+    const budget = { pressure: isExempt(operation) ? undefined : stamp.pressure, hasRejected: false }
     this.#budget = budget
     const result = this.#evaluate(operation, session, stamp)
     return {
@@ -256,11 +256,11 @@ export class ModelTree {
     }
   }
 
-  #budget = { isFull: false, hasRejected: false }
+  #budget: { readonly pressure?: EntryStamp['pressure']; hasRejected: boolean } = { hasRejected: false }
 
-  #rejectsGrowth(): boolean {
-    this.#budget.hasRejected = this.#budget.isFull
-    return this.#budget.isFull
+  #rejectsGrowth(isQueued = false): boolean {
+    this.#budget.hasRejected = this.#budget.pressure?.[isQueued ? 'includesShortQueues' : 'isFull'] === true
+    return this.#budget.hasRejected
   }
 
   #evaluate(operation: Operation, session: bigint, stamp: EntryStamp): OperationResult {
@@ -400,7 +400,7 @@ export class ModelTree {
       return this.#exceeds(quota, { count, bytes: quota === own ? sizeOf(data) : 0 })
     })
     const isGrowth = mode.startsWith('persistent') && !path.startsWith('/zookeeper/')
-    if (isTooMuch || (isGrowth && this.#rejectsGrowth())) return fail('COORD_QUOTA_EXCEEDED', path)
+    if (isTooMuch || (isGrowth && this.#rejectsGrowth(number !== ''))) return fail('COORD_QUOTA_EXCEEDED', path)
     for (const parentToBe of missing) this.#add(parentToBe, { acl, data: undefined }, stamp)
     const kind = isExpirable ? 'ttl' : mode === 'container' ? 'container' : 'plain'
     const owner = mode.startsWith('ephemeral') ? session : 0n
