@@ -1,6 +1,6 @@
 /**
  * Installs the package with each package manager, from Git and from a tarball, using the commands and settings in
- * README.md.
+ * docs/guides/installing.md.
  *
  * A Git install downloads the development dependencies and builds the package, which takes about a minute. By default
  * only npm installs from this repository, and the other package managers install from a prebuilt copy. With CI_FULL=1
@@ -14,11 +14,11 @@ import { installAlone, packed } from '../../support/install.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
 interface PackageManager {
-  /** The first cell of its row in the README. */
+  /** The first cell of its row in the guide. */
   readonly name: string
   /** The executable, relative to the `node_modules` in which the test installs it. */
   readonly executable?: string
-  /** The file that holds its settings, as named in the README. */
+  /** The file that holds its settings, as named in the guide. */
   readonly settingsFile?: string
   /** Whether dependencies resolve only under `yarn node`. */
   readonly plugAndPlay?: boolean
@@ -31,7 +31,7 @@ const packageManagers: readonly PackageManager[] = [
   { name: 'Yarn 4', executable: '@yarnpkg/cli-dist/bin/yarn.js', settingsFile: '.yarnrc.yml', plugAndPlay: true },
 ]
 
-const readme = readFileSync('README.md', 'utf8')
+const guide = readFileSync('docs/guides/installing.md', 'utf8')
 
 function run(cwd: string, command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): string {
   const options = { cwd, env: { ...process.env, ...env }, encoding: 'utf8', timeout: 540_000 } as const
@@ -40,15 +40,15 @@ function run(cwd: string, command: string, args: readonly string[], env: NodeJS.
   return stdout
 }
 
-/** The arguments of the README's install command. */
+/** The arguments of the guide's install command. */
 function documentedArguments(name: string, source: 'Git' | 'a tarball'): string[] {
-  const [, git, tarball] = new RegExp(`^\\| ${name} \\| \`(.+)\` \\| \`(.+)\` \\|$`, 'm').exec(readme) ?? []
-  const command = (source === 'Git' ? git : tarball) ?? assert.fail(`README.md has no install commands for ${name}`)
+  const [, git, tarball] = new RegExp(`^\\| ${name} \\| \`(.+)\` \\| \`(.+)\` \\|$`, 'm').exec(guide) ?? []
+  const command = (source === 'Git' ? git : tarball) ?? assert.fail(`docs/guides/installing.md has no install commands for ${name}`)
   return command.split(' ').slice(1)
 }
 
 function documentedSettings(file: string): string {
-  return readme.split(`\`\`\`yaml\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`README.md does not show ${file}`)
+  return guide.split(`\`\`\`yaml\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`docs/guides/installing.md does not show ${file}`)
 }
 
 /**
@@ -75,7 +75,7 @@ function createPrebuiltRepository(parent: string): string {
   return repository
 }
 
-describe('installing the package as the README describes', () => {
+describe('installing the package as the guide describes', () => {
   const shared = folderFor('all')
   const application = folderFor('each')
   let tools: string | undefined
