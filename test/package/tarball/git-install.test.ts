@@ -43,12 +43,16 @@ function run(cwd: string, command: string, args: readonly string[], env: NodeJS.
 /** The arguments of the guide's install command. */
 function documentedArguments(name: string, source: 'Git' | 'a tarball'): string[] {
   const [, git, tarball] = new RegExp(`^\\| ${name} \\| \`(.+)\` \\| \`(.+)\` \\|$`, 'm').exec(guide) ?? []
-  const command = (source === 'Git' ? git : tarball) ?? assert.fail(`docs/guides/installing.md has no install commands for ${name}`)
+  const command =
+    (source === 'Git' ? git : tarball) ?? assert.fail(`docs/guides/installing.md has no install commands for ${name}`)
   return command.split(' ').slice(1)
 }
 
 function documentedSettings(file: string): string {
-  return guide.split(`\`\`\`yaml\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`docs/guides/installing.md does not show ${file}`)
+  return (
+    guide.split(`\`\`\`yaml\n# ${file}\n`)[1]?.split('```')[0] ??
+    assert.fail(`docs/guides/installing.md does not show ${file}`)
+  )
 }
 
 /**
