@@ -68,7 +68,9 @@ function warnIfDiskIsExpected(db: Level, options: LevelStorageOptions): void {
 function isMemoryLevel(type: unknown): boolean {
   if (typeof type !== 'function') return false
   return (
-    type.name === 'MemoryLevel' || `${type}`.includes('storeEncoding') || isMemoryLevel(Object.getPrototypeOf(type))
+    type.name === 'MemoryLevel' ||
+    type.toString().includes('storeEncoding') ||
+    isMemoryLevel(Object.getPrototypeOf(type))
   )
 }
 

@@ -12,7 +12,7 @@ import { expectKilled } from '../../unit/suites/run-suite.ts'
 const suiteOf = (Transport: typeof TcpTransport) => (test: TestFunction) =>
   transportSuite({
     test,
-    factory: async () => ({ transport: () => new Transport(0), nowhere: `tcp://127.0.0.1:${await freePorts(1)}` }),
+    factory: async () => ({ transport: () => new Transport(0), nowhere: `tcp://127.0.0.1:${(await freePorts(1))[0]}` }),
   })
 
 async function mutated(sound: string | RegExp, faulty: string): Promise<typeof TcpTransport> {

@@ -37,7 +37,7 @@ describe('the guides', function () {
     it(`build an executable with ${runtime} whose three copies keep their data through a kill`, async () => {
       const directory = await build(runtime, service)
       const ports = await freePorts(3)
-      const peers = `PEERS=${ports.map((port) => `ws://127.0.0.1:${port}`)}`
+      const peers = `PEERS=${ports.map((port) => `ws://127.0.0.1:${port}`).join()}`
       for (const expected of ['1,2,3', '4,5,6']) {
         const copies = ports.map((port) =>
           project.start(['env', '--chdir', directory, peers, `PORT=${port}`, './service']),
