@@ -2,7 +2,7 @@
  * Computes job assignments for the fallback master (fallback-master.ts). A job is started only if it has no assignment.
  * When a worker dies, the master records a failure and deletes the assignment instead of moving it to another worker.
  */
-import { backoffAfterCrash } from '../../core/jobs/run-record.ts'
+import { backoffAfterCrash, describeCrash } from '../../core/jobs/run-record.ts'
 import { fromJson, toJson } from '../common/context.ts'
 import type { MirrorChange, MirrorNode } from '../common/mirror.ts'
 import { below } from '../common/paths.ts'
@@ -166,7 +166,7 @@ export class JobPlanner extends Planner {
     // after the assignment and belongs to a new job with the same id.
     if (run === undefined || item === undefined || item.czxid > token) return []
     const failures = before + 1
-    const error = `the process of worker ${by} ended during attempt ${attempt}`
+    const error = describeCrash(by, attempt)
     const record: RunRecord = {
       attempt,
       failures,

@@ -41,10 +41,6 @@ export function resultDetailsOf(
   }
 }
 
-/** Whether a job's last error records that a worker died during this attempt. */
-export const isCrashDuring = (attempt: number, error: string | undefined): boolean =>
-  error?.startsWith('the process of worker ') === true && error.endsWith(` ended during attempt ${attempt}`)
-
 /**
  * Whether a job became a dead letter although its worker received no confirmation. The job may have been cancelled or
  * replaced instead. If the dead letter cannot be read, assumes that it exists, because a permanent failure had better be
