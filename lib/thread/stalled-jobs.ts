@@ -8,6 +8,7 @@
 import { canDecide } from '../api/recipe-context.ts'
 import { hasCode } from '../base/errors.ts'
 import type { Coord } from '../coord/coord.ts'
+import { encodeReport } from '../core/jobs/reports.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { GuardListener, GuardRegistry, NodeId } from './guard-registry.ts'
 import type { MainClock } from './main-clock.ts'
@@ -123,7 +124,7 @@ export class StalledJobRequeuer implements GuardListener {
     const end = waiting.flatMap((name, index) => {
       const token = found[index]?.czxid
       if (token === undefined || !this.#guards.tryRevoke({ path: `${inbox}/${name}`, czxid: token })) return []
-      return [{ name, token, outcome: 'back', data: new Uint8Array(0), keptMs: 0 }]
+      return [encodeReport({ name, token }, { outcome: 'back' })]
     })
     if (end.length > 0) await session.decide(root, { of: 'jobs', add: [], worker: id, end })
   }

@@ -1,5 +1,6 @@
 /** The interface between a job's run (job-run.ts) and its step runner. */
 import type { CoordError } from '../../base/errors.ts'
+import type { HistoryReport } from '../../core/jobs/reports.ts'
 import type { ChildRequest } from '../../core/jobs/step-records.ts'
 import type { RecipeContext, RecipeSession } from '../common/context.ts'
 
@@ -62,12 +63,8 @@ export interface StepHost {
   setWaiting(isWaiting: boolean): void
   /** Merges fields into the record of the run's assignment. */
   annotate(fields: object): Promise<void>
-  /** Sends a history entry or a suspension to the state machine. `position` is the expected length of the history. */
-  write(
-    outcome: 'record' | 'suspend',
-    data: Uint8Array,
-    position: number,
-  ): Promise<boolean | { readonly error: unknown }>
+  /** Sends a history entry or a suspension to the state machine. */
+  write(report: HistoryReport): Promise<boolean | { readonly error: unknown }>
   /** Emits the worker's `failed` event for a step failure that does not end the run. */
   onStepFailed(error: unknown, failures: number): void
   stop(): void

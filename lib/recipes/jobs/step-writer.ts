@@ -119,7 +119,7 @@ export class StepWriter {
   }
 
   async #write(outcome: 'record' | 'suspend', data: Uint8Array, position: number): Promise<boolean> {
-    const written = await this.#host.write(outcome, data, position)
+    const written = await this.#host.write({ outcome, data, position })
     if (typeof written !== 'boolean') throw written.error
     return written
   }
