@@ -1,34 +1,29 @@
-/**
- * Carries unread events over when a job replaces itself. The replacement has a new, empty step history, and an event
- * that was accepted just before would otherwise be deleted with the old history.
- */
-import { dataBytesMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { QueueNodes } from './queue-nodes.ts'
-import { hasPrefix, recordIn, withValueOf } from './records.ts'
 import { StepHistory } from './step-history.ts'
-import { type Handover, keyIn, positionsIn } from './step-records.ts'
-
-/** Separates the `handover` field of a submission, if it has one, from the job's data. */
-export function splitHandover(data: Uint8Array): { readonly job: Uint8Array; readonly handover?: unknown } {
-  if (!hasPrefix(data, '{"handover":')) return { job: data }
-  const { handover, ...record } = recordIn(data)
-  const job = withValueOf(data, record)
-  return handover === undefined || job.length > dataBytesMax ? { job: data } : { job, handover }
-}
+import { type Handover, keyIn, positionsIn, type Unchecked } from './step-records.ts'
 
 /**
  * Whether a job's own replacement comes too late, because the job has been cancelled or replaced by another submission.
  * A repeated submission finds its own key, and is not late.
  */
-export function isLateHandover(handover: unknown, job: Znode | undefined, replacement: Uint8Array): boolean {
-  const { key, isOwn } = Object(handover) as Partial<Record<keyof Handover, unknown>>
+export function isLateHandover(
+  handover: Unchecked<Handover> | undefined,
+  job: Znode | undefined,
+  replacement: Uint8Array,
+): boolean {
+  const { key, isOwn } = handover ?? {}
   return isOwn === true && (job === undefined || ![key, keyIn(replacement)].includes(keyIn(job.data)))
 }
 
 /** Returns the entries of the events that the job has not read. Call this before the job's value is replaced. */
-export function findUnreadEvents(queue: QueueNodes, name: string, job: Znode, handover: unknown): Uint8Array[] {
-  const { key, read } = Object(handover) as Partial<Record<keyof Handover, unknown>>
+export function findUnreadEvents(
+  queue: QueueNodes,
+  name: string,
+  job: Znode,
+  handover: Unchecked<Handover> | undefined,
+): Uint8Array[] {
+  const { key, read } = handover ?? {}
   // If the key differs, the submission was repeated and the job is already the replacement. It starts again, so it
   // needs all of its events.
   const isRead = new Set(key === keyIn(job.data) ? positionsIn(read) : [])

@@ -22,15 +22,19 @@ import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
 import { hasLevel5Worker } from './level-5.ts'
 import type { QueueNodes } from './queue-nodes.ts'
-import { hasPrefix, recordIn, runIn, toBytes, withValueOf } from './records.ts'
-import { indefiniteMs, type RunRecord, suspensionIn } from './run-record.ts'
+import { recordIn, runIn, toBytes, withValueOf } from './records.ts'
+import { indefiniteMs, type RunRecord } from './run-record.ts'
 import {
+  encodeEvent,
   eventBytesMax,
   eventsMax,
   historyNameOf,
   historyNodesMax,
+  isSentEvent,
   isStepName,
   keyIn,
+  parseEntry,
+  parseSuspendRequest,
   stepNameMax,
 } from './step-records.ts'
 
@@ -115,7 +119,7 @@ export class StepHistory {
 
   /** Appends an entry from the worker that runs the job, and returns whether the entry was accepted. */
   record(item: Folder, data: Uint8Array): boolean {
-    const record = recordIn(data)
+    const record = parseEntry(data)
     const { kind, name, resets, note, of, ms, isSleep } = record
     if (!isStepName(name)) return false
     const { context } = this.#queue
@@ -136,7 +140,7 @@ export class StepHistory {
   #overwriteNote(position: unknown, entry: Uint8Array): boolean {
     if (typeof position !== 'number') return false
     const node = this.marker(`${position}`)
-    if (node === undefined || recordIn(node.data)['note'] === undefined) return false
+    if (node === undefined || parseEntry(node.data).note === undefined) return false
     if (this.#queue.exceedsQuota(0, entry.length - node.dataLength, this.path)) return false
     this.ensure().write(`${position}`, entry)
     return true
@@ -144,7 +148,7 @@ export class StepHistory {
 
   /** Appends an event from `job.send`, and wakes the job. */
   send(data: Uint8Array): JobCommandOutcome {
-    const { name, hasValue } = recordIn(data)
+    const { name, hasValue } = parseEntry(data)
     if (!isStepName(name) || data.length > eventBytesMax + 2 * stepNameMax) return 'tooLarge'
     const { context } = this.#queue
     // A late event is rejected even if no worker has recorded the timeout yet.
@@ -153,14 +157,14 @@ export class StepHistory {
     if (!this.hasRoom(data.length)) return 'quota'
     const isEmpty = hasValue !== true || data.indexOf(lineEnd) === data.length - 1
     const isBare = (isEmpty && this.#queue.rules.marksEmptyEvents && !hasLevel5Worker(this.#queue)) || undefined
-    if (!this.#addEvent(name, withValueOf(data, { kind: 'event', name, hasValue, isBare }))) return 'denied'
+    if (!this.#addEvent(name, encodeEvent(data, isBare))) return 'denied'
     this.wake(false)
     return 'applied'
   }
 
   /** Appends an event's entry that was read from another history. */
   addEvent(entry: Uint8Array): void {
-    const { name } = recordIn(entry)
+    const { name } = parseEntry(entry)
     if (isStepName(name)) this.#addEvent(name, entry)
   }
 
@@ -170,8 +174,8 @@ export class StepHistory {
     const count = Math.min(this.#folder?.node.version ?? 0, eventsMax)
     for (let position = 0; position < this.position && events.length < count; position += 1) {
       const node = isWanted(position) ? this.marker(`${position}`) : undefined
-      if (node?.data === undefined || !hasPrefix(node.data, '{"kind":"event"')) continue
-      if (recordIn(node.data)['isTimeout'] !== true && this.#queue.access.may('r', node)) events.push(node.data.slice())
+      if (node?.data === undefined || !isSentEvent(node.data)) continue
+      if (this.#queue.access.may('r', node)) events.push(node.data.slice())
     }
     return events
   }
@@ -204,9 +208,8 @@ export class StepHistory {
    */
   suspend(item: Folder, data: Uint8Array): void {
     const { attempt, failures, error, errors, of, by } = runIn(item.child('run')?.data)
-    const { dueAt, suspended: requested } = recordIn(data)
-    const pauseMs = typeof dueAt === 'number' ? Math.max(0, dueAt - this.#queue.context.stamp.clockMs) : indefiniteMs
-    const suspended = suspensionIn(requested)
+    const { dueAt, suspended } = parseSuspendRequest(data)
+    const pauseMs = dueAt !== undefined ? Math.max(0, dueAt - this.#queue.context.stamp.clockMs) : indefiniteMs
     this.ensure()
     item.write('run', toBytes({ attempt, failures, error, errors, of, by, pauseMs, suspended } satisfies RunRecord))
   }

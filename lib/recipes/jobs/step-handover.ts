@@ -1,7 +1,5 @@
-/** Connects a `submit` with `replace` to the run that calls it, if it replaces that run's job (core/jobs/step-handover.ts). */
-import { recordIn, withValueOf } from '../../core/jobs/records.ts'
 import { rulesAt } from '../../core/jobs/rules.ts'
-import { type Handover, keyIn } from '../../core/jobs/step-records.ts'
+import { type Handover, keyIn, withHandover } from '../../core/jobs/step-records.ts'
 import { hasCode, type RecipeContext, readNode, retryAcrossSessions } from '../common/context.ts'
 import { lostError } from '../locks/held.ts'
 import type { StepHost } from './step-host.ts'
@@ -64,7 +62,7 @@ export async function submitReplacement<T extends { readonly outcome: string }>(
   try {
     if (host.context.rootOwner !== context.rootOwner && !(await seesJob(context, host, signal)))
       return await submit(data)
-    submitted = await submit(withValueOf(data, { handover, ...recordIn(data) }))
+    submitted = await submit(withHandover(data, handover))
     if (submitted.outcome === 'lost') throw lostError(job)
     return submitted
   } finally {

@@ -1,6 +1,6 @@
 /** Reads a job's step history (core/jobs/step-history.ts), for a run and for `job.steps()`. */
 import { isMissingNode } from '../../api/results.ts'
-import { historyNameOf, positionsIn, type StepRecord, stepNameMax } from '../../core/jobs/step-records.ts'
+import { historyNameOf, keyIn, positionsIn, type StepRecord, stepNameMax } from '../../core/jobs/step-records.ts'
 import type { NodeContent, RecipeSession } from '../common/context.ts'
 import { childCount, readAll } from '../common/parents.ts'
 import { below, decodedName, encodedName } from '../common/paths.ts'
@@ -174,7 +174,7 @@ export async function findFailure(
   step: string,
   signal?: AbortSignal,
 ): Promise<number | undefined> {
-  const path = historyPathOf(paths, job, splitRecord(deadLetter.data).record['key'])
+  const path = historyPathOf(paths, job, keyIn(deadLetter.data))
   if (path === undefined) return undefined
   const journal = new StepJournal(path)
   await journal.read(session, signal)
@@ -190,7 +190,7 @@ export async function readSteps(
   { item, failed }: Partial<Record<'item' | 'failed', NodeContent>>,
   signal?: AbortSignal,
 ): Promise<readonly StepStatus[]> {
-  const path = historyPathOf(paths, job, splitRecord((item ?? failed)?.data).record['key'])
+  const path = historyPathOf(paths, job, keyIn((item ?? failed)?.data))
   if (path === undefined) return []
   const journal = new StepJournal(path)
   await journal.read(session, signal)

@@ -1,7 +1,7 @@
 /** Writes a run's entries to its step history. Every result, failure, note and wait is recorded here. */
 import type { MultiOperation } from '../../api/znodes.ts'
 import { CoordError } from '../../base/errors.ts'
-import { historyNodesMax, type StepRecord } from '../../core/jobs/step-records.ts'
+import { historyNodesMax, type StepRecord, type SuspendRequest } from '../../core/jobs/step-records.ts'
 import { hasCode, isOutage, toJson } from '../common/context.ts'
 import { below } from '../common/paths.ts'
 import { withRecord } from './jobs-tree.ts'
@@ -94,7 +94,7 @@ export class StepWriter {
   }
 
   /** Suspends the job. Resolves with false if the history has grown since it was last read. */
-  async suspend(request: object): Promise<boolean> {
+  async suspend(request: SuspendRequest): Promise<boolean> {
     const { position } = this.#journal
     if (await this.#write('suspend', toJson(request), position)) return true
     await this.#explainRejection(position)
