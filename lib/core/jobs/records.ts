@@ -19,7 +19,7 @@ export const groupMax = 256
 const nameMax = 256
 const errorMax = 1000
 
-const numberOr = (value: unknown, other: number): number => (typeof value === 'number' ? value : other)
+export const numberOr = <T>(value: unknown, other: T): number | T => (typeof value === 'number' ? value : other)
 export const textOr = <T>(value: unknown, other: T): string | T => (typeof value === 'string' ? value : other)
 
 export const isName = (name: string): boolean =>

@@ -1,5 +1,6 @@
 /** Helpers for the end of a job: what its result records about it, and how its failures are recognized. */
 import { base64Of } from '../../base/bytes.ts'
+import type { ResultRecord } from '../../core/jobs/outcome-records.ts'
 import { type RecipeSession, readNode } from '../common/context.ts'
 import { below } from '../common/paths.ts'
 import { isSameJob, type JobRecord, type JobsPaths } from './jobs-tree.ts'
@@ -14,13 +15,6 @@ interface LastRun {
   readonly startedAt: number
 }
 
-/** The fields of a result's record that `jobs.list()` reads. Fields with their usual value are omitted. */
-export interface ResultDetails extends Partial<Record<keyof LastRun, number | undefined>> {
-  readonly key?: string | undefined
-  /** The job's value in base64. */
-  readonly value?: string | undefined
-}
-
 /**
  * Returns the details to store with a job's result. The value is kept only if the submitter set `keptMs`. Otherwise a
  * busy queue would hold a minute's worth of values in every member's memory.
@@ -29,7 +23,7 @@ export function resultDetailsOf(
   name: string,
   job: { readonly record: Partial<JobRecord>; readonly value: Uint8Array | undefined } | undefined,
   { attempt, failures, startedAt }: LastRun,
-): ResultDetails {
+): Omit<ResultRecord, 'czxid'> {
   const { record: { key, keptMs } = {}, value } = job ?? {}
   const isKept = keptMs !== undefined && value !== undefined && value.length <= keptValueBytesMax
   return {

@@ -11,11 +11,8 @@ import { isOutage, type RecipeContext, type RecipeSession, watchUntil } from '..
 import { below } from '../common/paths.ts'
 import { Shared } from '../common/shared.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
-import { type JobsPaths, splitRecord } from './jobs-tree.ts'
+import { type JobsPaths, type Outcome, splitOutcome } from './jobs-tree.ts'
 import { OutcomeStream } from './outcome-stream.ts'
-
-/** A finished job's stored outcome, parsed into its JSON metadata (`record`) and its encoded return value (`value`). */
-export type Outcome = ReturnType<typeof splitRecord>
 
 /** Details of a job submission that allow `result()` to use streaming and batched reads. */
 export interface Receipt {
@@ -35,7 +32,7 @@ export interface AwaitedJob {
   isOwn(czxid: bigint): boolean
   /**
    * Reads all of the job's nodes and resolves with its outcome, or with undefined while the job is waiting or running.
-   * Rejects if the job has failed permanently or is unknown.
+   * Rejects if the job is unknown.
    */
   lookUp(session: RecipeSession): Promise<Outcome | undefined>
 }
@@ -174,6 +171,6 @@ class JobResults {
 /** Parses the data of an `ended` node. Returns undefined unless it is the outcome of the job with this czxid. */
 function outcomeOf(data: Uint8Array | undefined, czxid: bigint | undefined): Outcome | undefined {
   if (data === undefined) return undefined
-  const outcome = splitRecord(data)
-  return outcome.record['czxid'] === `${czxid}` ? outcome : undefined
+  const outcome = splitOutcome(data)
+  return outcome.record.state !== 'failed' && outcome.record.czxid === `${czxid}` ? outcome : undefined
 }
