@@ -1,3 +1,7 @@
+/**
+ * Carries unread events over when a job replaces itself. The replacement has a new, empty step history, and an event
+ * that was accepted just before would otherwise be deleted with the old history.
+ */
 import type { Znode } from '../tree/znode.ts'
 import type { QueueNodes } from './queue-nodes.ts'
 import { StepHistory } from './step-history.ts'

@@ -3,6 +3,7 @@ import type { CoordError } from '../../base/errors.ts'
 import type { HistoryReport } from '../../core/jobs/reports.ts'
 import type { ChildRequest } from '../../core/jobs/step-records.ts'
 import type { RecipeContext, RecipeSession } from '../common/context.ts'
+import type { Progress } from './job-progress.ts'
 
 /**
  * A child job that is ready to be submitted. `submit` sends it to the state machine and resolves with a status code.
@@ -62,7 +63,7 @@ export interface StepHost {
   /** Stops the job function's own time limit while it waits, and restarts the limit afterwards. */
   setWaiting(isWaiting: boolean): void
   /** Merges fields into the record of the run's assignment. */
-  annotate(fields: object): Promise<void>
+  annotate(fields: Progress): Promise<void>
   /** Sends a history entry or a suspension to the state machine. */
   write(report: HistoryReport): Promise<boolean | { readonly error: unknown }>
   /** Emits the worker's `failed` event for a step failure that does not end the run. */

@@ -6,7 +6,7 @@
 
 import { rulesAt } from '../../core/jobs/rules.ts'
 import type { Timer } from '../../ports/clock.ts'
-import { splitRecord } from './jobs-tree.ts'
+import { parseProgress } from './job-progress.ts'
 import type { StepHost } from './step-host.ts'
 
 /** The longest time for which a run lingers in one wait. */
@@ -62,7 +62,7 @@ export class StepSlot {
   }
 
   onAssignment(data: Uint8Array | undefined): void {
-    if (this.#mark === 'set' && splitRecord(data).record['lingers'] === false)
+    if (this.#mark === 'set' && parseProgress(data).lingers === false)
       this.reclaimedAt ??= this.#host.context.clock.now()
   }
 

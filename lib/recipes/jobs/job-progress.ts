@@ -1,0 +1,43 @@
+/** The fields that a run adds to the record of its assignment. */
+import { suspensionIn } from '../../core/jobs/run-record.ts'
+import { hasCode, type RecipeSession, readNode, toJson } from '../common/context.ts'
+import { splitRecord } from './jobs-tree.ts'
+
+export interface Progress {
+  /** The value of `run.report()`. */
+  readonly report?: unknown
+  /** The encoded names of the waits of a run that stays in memory. */
+  readonly waitsFor?: readonly string[] | undefined
+  /** Set by a run that waits in memory. The dispatcher changes it to false to reclaim the slot. */
+  readonly lingers?: boolean | undefined
+}
+
+export function parseProgress(assignment: Uint8Array | undefined): Progress {
+  const { record } = splitRecord(assignment)
+  const { report, lingers } = record
+  return {
+    report,
+    waitsFor: suspensionIn(record).waitsFor,
+    lingers: typeof lingers === 'boolean' ? lingers : undefined,
+  }
+}
+
+/** Merges fields into the record of the assignment at `path`. */
+export async function writeProgress(
+  session: RecipeSession,
+  path: string,
+  token: bigint,
+  fields: Progress,
+): Promise<void> {
+  for (;;) {
+    const found = await readNode(session, path, {})
+    const data = toJson({ ...splitRecord(found?.data).record, ...fields })
+    try {
+      await session.multi([{ type: 'setData', path, data, version: found?.stat.version }], { ifHeld: { path, token } })
+      return
+    } catch (error) {
+      // The dispatcher or master changed the assignment concurrently, so retry.
+      if (!hasCode(error, 'COORD_BAD_VERSION')) throw error
+    }
+  }
+}

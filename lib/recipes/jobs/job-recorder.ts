@@ -1,0 +1,131 @@
+/** Keeps a job's failures during one run, and builds the records with which the run ends. */
+import { textOfError } from '../../api/events/emit.ts'
+import { ttlMsMax } from '../../api/options/call-options.ts'
+import { canDecide } from '../../api/recipe-context.ts'
+import { encodeValue } from '../../api/values/values.ts'
+import { CoordError } from '../../base/errors.ts'
+import type { FailureRecord, ResultRecord } from '../../core/jobs/outcome-records.ts'
+import { processOf } from '../common/holder-data.ts'
+import type { Assignment } from '../workers/workers-tree.ts'
+import {
+  type AssignedJob,
+  type BackendSettings,
+  createFallbackBackend,
+  DispatcherBackend,
+  type JobBackend,
+  type LoadedJob,
+} from './job-backends.ts'
+import { isDeadLetter, resultDetailsOf } from './job-endings.ts'
+import { backoffAfter, type ErrorList, errorsWith, type RunRecord, valueBytesMax, withRecord } from './jobs-tree.ts'
+
+const resultKeptMsDefault = 60_000
+
+export class JobRecorder {
+  /** Undefined until the run has read the job. */
+  job: LoadedJob | undefined
+  /** The number of failed attempts since the job last made progress. */
+  failures: number
+  /** The error of the last failure before this run. */
+  lastError: string | undefined
+  readonly dispatcher: DispatcherBackend
+  readonly #settings: BackendSettings
+  readonly #assigned: AssignedJob
+  readonly #assignment: Assignment
+  readonly #startedAt: number
+  #errors: ErrorList | undefined
+  #crashed: RunRecord['crashed']
+
+  constructor(settings: BackendSettings, assigned: AssignedJob, assignment: Assignment) {
+    this.failures = assignment.failures
+    this.lastError = assignment.error
+    this.dispatcher = new DispatcherBackend(settings, assigned)
+    this.#settings = settings
+    this.#assigned = assigned
+    this.#assignment = assignment
+    this.#startedAt = Math.round(settings.context.clock.wallNow())
+  }
+
+  /** An upgrade can change this during a run. */
+  get usesDispatcher(): boolean {
+    return canDecide(this.#settings.context.session)
+  }
+
+  get #backend(): JobBackend {
+    return this.usesDispatcher ? this.dispatcher : createFallbackBackend(this.#settings, this.#assigned, this.job)
+  }
+
+  /** Takes the earlier failures from the job's run record. */
+  restore({ error, errors, crashed }: RunRecord): void {
+    this.#errors = errors
+    this.#crashed = crashed
+    // The assignment omits the last error if the job has a restrictive ACL.
+    this.lastError ??= error
+  }
+
+  resetFailures(): void {
+    this.failures = 0
+    this.lastError = undefined
+    this.#errors = undefined
+  }
+
+  addError(failures: number, error: string): void {
+    const { context } = this.#settings
+    const from = { at: Math.round(context.clock.wallNow()), ...processOf(context) }
+    if (failures > 0) this.#errors = errorsWith(this.#errors, failures, error, from)
+  }
+
+  async finish(result: unknown): Promise<void> {
+    const { keptMs: requestedMs } = this.job?.record ?? {}
+    // Validate the duration, because another program may have written the record.
+    const isTime =
+      Number.isSafeInteger(requestedMs) && (requestedMs as number) > 0 && (requestedMs as number) <= ttlMsMax
+    const keptMs = isTime ? (requestedMs as number) : resultKeptMsDefault
+    if (!(await this.#backend.finish(this.#resultOf(result), keptMs))) await this.putBack({})
+  }
+
+  /**
+   * Makes the job a dead letter. Resolves with false if it does not become one, for example because it was cancelled.
+   * `own` describes the failure if it happened in this run, and not in an earlier run whose worker died.
+   */
+  async failPermanently(
+    failures: number,
+    error: string | undefined,
+    own?: Pick<FailureRecord, 'stack' | 'retryFrom' | 'retryAlso'>,
+  ): Promise<boolean> {
+    const { context, paths } = this.#settings
+    const { attempt, name: by } = this.#assignment
+    const czxid = this.job?.czxid
+    const last =
+      own === undefined
+        ? { attempt: attempt - 1, ...this.#crashed }
+        : { attempt, startedAt: this.#startedAt, by, process: processOf(context), ...own }
+    const written = await this.#backend.fail({ czxid: `${czxid}`, failures, error, errors: this.#errors, ...last })
+    if (written === 'rejected') await this.putBack({ failures, error, pauseMs: backoffAfter(failures) })
+    return written === 'confirmed' || isDeadLetter(this.#assigned.session, paths, this.#assigned.name, czxid)
+  }
+
+  /** Returns the job to the queue, unless it was cancelled. */
+  async putBack(change: Partial<RunRecord>, position?: number): Promise<void> {
+    const { job, failures, lastError: error } = this
+    const { attempt } = this.#assignment
+    await this.#backend.putBack(
+      job && { attempt, failures, error, errors: this.#errors, of: job.version, ...change },
+      position,
+    )
+  }
+
+  #resultOf(result: unknown): Uint8Array {
+    const last = { attempt: this.#assignment.attempt, failures: this.failures, startedAt: this.#startedAt }
+    const details = resultDetailsOf(this.#assigned.name, this.job, last)
+    const record: ResultRecord = { czxid: `${this.job?.czxid}`, retryOf: this.job?.record.retryOf, ...details }
+    try {
+      const value = encodeValue(this.#settings.context.codec, result)
+      if ((value?.length ?? 0) > valueBytesMax) throw new CoordError('COORD_TOO_LARGE')
+      return withRecord(record, value)
+    } catch (error) {
+      // Do not fail the run, because a retry would repeat side effects such as sending an email.
+      this.#settings.unreadable.warn(error)
+      return withRecord({ ...record, unreadable: textOfError(error).slice(0, 1000) }, undefined)
+    }
+  }
+}
