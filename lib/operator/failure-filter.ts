@@ -1,8 +1,9 @@
 /**
  * The filter for failed jobs. Listing and retrying share it, so a retry affects exactly the jobs that a listing shows.
  */
+
 import { textOf } from '../api/options/checks.ts'
-import { failedStatus, type JobStatus } from '../recipes/jobs/job.ts'
+import { failedStatus, type JobStatus } from '../recipes/jobs/job-description.ts'
 import { idOfJob, splitRecord } from '../recipes/jobs/jobs-tree.ts'
 import { readable, type ValueOptions } from './job-value.ts'
 import { finderOf } from './parts.ts'
