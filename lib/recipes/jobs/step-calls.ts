@@ -112,7 +112,11 @@ export class StepCalls {
     let reject!: Call['reject']
     const promise = new StepPromise((onValue, onError) => {
       resolve = onValue
-      reject = onError
+      reject = (error) => {
+        // Suppress the unhandled rejection, because the call may fail while the function is awaiting another call.
+        watchQuietly(promise)
+        onError(error)
+      }
     })
     const call: Call = {
       id,
@@ -127,8 +131,6 @@ export class StepCalls {
       isAwaited: false,
       isBackground: true,
     }
-    // Suppress unhandled rejections, because the call may fail while the function is awaiting another call.
-    watchQuietly(promise)
     promise.onAwaited = () => {
       call.isBackground = false
       promise.onHandled?.()

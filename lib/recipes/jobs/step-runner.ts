@@ -451,7 +451,8 @@ export class StepRunner {
         // Yield to the event loop, so that the function can finish its turn. This also keeps the replay of a long
         // history from blocking the event loop.
         await new Promise<void>((resolve) => context.clock.defer(resolve))
-        await this.#advance()
+        const advancing = this.#advance()
+        if (advancing !== undefined) await advancing
         failures = 0
       } catch (error) {
         failures += 1
@@ -471,7 +472,7 @@ export class StepRunner {
   }
 
   /** Delivers one outcome, or starts and writes what is due, or rests. */
-  async #advance(): Promise<void> {
+  #advance(): Promise<void> | void {
     this.#isChanged = false
     this.#calls.events.endTurn()
     if (this.#settlement !== undefined && this.#state === 'running') this.#finish(this.#settlement)
@@ -490,7 +491,7 @@ export class StepRunner {
     if (this.#journal.isStale) return
     if (isActive && this.#writer.size === 0 && this.#calls.isCaughtUp)
       for (const record of this.#waits.takeExpired()) this.#writer.add({ record })
-    await (this.#writer.size > 0 ? this.#writer.flush() : this.#rest())
+    return this.#writer.size > 0 ? this.#writer.flush() : this.#rest()
   }
 
   #deliver(): boolean {
@@ -512,7 +513,7 @@ export class StepRunner {
   }
 
   /** Decides what a run does that has nothing to deliver or to write: wait in memory, suspend the job, or end. */
-  async #rest(): Promise<void> {
+  #rest(): Promise<void> | void {
     const state = this.#state
     if (this.#tasks.executing.size > 0) return this.#awaitSteps()
     if (this.#holds + this.#submissions > 0) return this.#untilChange(infinite, false)
@@ -549,7 +550,7 @@ export class StepRunner {
   }
 
   /** Waits for the executing steps, and keeps them from waiting forever. */
-  async #awaitSteps(): Promise<void> {
+  #awaitSteps(): Promise<void> | void {
     const { executing } = this.#tasks
     const now = this.#host.context.clock.now()
     const isStopping = this.#state === 'stopping'

@@ -38,6 +38,11 @@ const isOverwrite = ({ note, of }: StepRecord): boolean => note !== undefined &&
 const mayAddMarker = ({ kind, ms, isSleep }: StepRecord): boolean =>
   kind === 'event' || (kind === 'wait' && ms !== undefined && isSleep !== true)
 
+function unwrap(written: Awaited<ReturnType<StepHost['write']>>): boolean {
+  if (typeof written !== 'boolean') throw written.error
+  return written
+}
+
 /** Throws `COORD_LOCK_LOST` and stops the run. */
 function loseJob(host: StepHost): never {
   host.stop()
@@ -96,7 +101,7 @@ export class StepWriter {
   /** Suspends the job. Resolves with false if the history has grown since it was last read. */
   async suspend(request: SuspendRequest): Promise<boolean> {
     const { position } = this.#journal
-    if (await this.#write('suspend', toJson(request), position)) return true
+    if (unwrap(await this.#host.write({ outcome: 'suspend', data: toJson(request), position }))) return true
     await this.#explainRejection(position)
     return false
   }
@@ -113,15 +118,10 @@ export class StepWriter {
   /** Sends one entry. Every entry except a note is progress, and resets the job's failure count. */
   async #send({ record, value }: Unwritten, position: number): Promise<boolean> {
     const resets = (record.note === undefined && this.#host.run.failures > 0) || undefined
-    const isAccepted = await this.#write('record', withRecord(resets ? { resets, ...record } : record, value), position)
+    const data = withRecord(resets ? { resets, ...record } : record, value)
+    const isAccepted = unwrap(await this.#host.write({ outcome: 'record', data, position }))
     if (isAccepted && resets && record.kind !== 'staged') this.#host.resetFailures()
     return isAccepted
-  }
-
-  async #write(outcome: 'record' | 'suspend', data: Uint8Array, position: number): Promise<boolean> {
-    const written = await this.#host.write({ outcome, data, position })
-    if (typeof written !== 'boolean') throw written.error
-    return written
   }
 
   /**
