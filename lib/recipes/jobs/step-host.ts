@@ -58,6 +58,8 @@ export interface StepHost {
   /** Whether the job function has observed that the run was aborted. A step may then have returned early. */
   wasInterrupted(): boolean
   isClosing(): boolean
+  /** Whether the worker is closing, and another worker can continue the job. */
+  isHandingOver(): boolean
   /** Waits until the archive has every acknowledged write. Returns undefined if no wait is needed. */
   waitForArchive(): Promise<void> | undefined
   /** Stops the job function's own time limit while it waits, and restarts the limit afterwards. */

@@ -327,7 +327,7 @@ export class StepRunner {
 
   /** A run whose worker is closing, or that has an overdue step, starts only the steps that its executing steps need. */
   #isHeldBack({ isNested, awaitedIn, parent }: Call): boolean {
-    if (!this.#host.isClosing() && this.#tasks.overdue.size === 0) return false
+    if (!this.#host.isHandingOver() && this.#tasks.overdue.size === 0) return false
     if (this.#tasks.findExecution(parent)?.isAborted === true) return true
     return !((isNested || awaitedIn === 'step') && this.#tasks.hasHealthyExecution)
   }
@@ -531,7 +531,7 @@ export class StepRunner {
       const hasReturned = 'value' in (this.#settlement as Settlement)
       if (!hasReturned || [...this.#tasks.delayed.values()].every(({ call }) => !call.isBackground)) return this.#end()
     } else if (!this.#calls.isBlocked) return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
-    if (this.#tasks.hasImminentRetry && !this.#host.isClosing()) {
+    if (this.#tasks.hasImminentRetry && !this.#host.isHandingOver()) {
       this.#limitFunction(true)
       return this.#untilChange(this.#leftMs, this.#waits.pending.size > 0)
     }

@@ -334,6 +334,14 @@ add('nested steps in a worker that closes', 'outer,a,b,deployed', async (s) => {
 })
 differs('0.4.0', 'starts no nested step in a closing worker')
 
+add('close() of the only member, which has no storage', 'charge,ship,mail', async (s) => {
+  await s.start(async (_, run) => {
+    for (const name of ['charge', 'ship', 'mail']) await s.act(run, name, 300)
+  })
+  await s.ensemble.until(s.coord.close({ timeoutMs: 60_000 }))
+})
+differs('0.4.0', 'hands the job over although no process can take it')
+
 const handlers: Record<string, (step: Promise<unknown>) => Promise<unknown>> = {
   'catch()': (step) => step.catch(() => {}),
   'then().catch()': (step) => step.then(() => {}).catch(() => {}),
