@@ -1,4 +1,4 @@
-/** The rules of the step runner (lib/recipes/jobs/step-runner.ts), through the public API. */
+/** The rules of the step runner (lib/recipes/jobs/steps/step-runner.ts), through the public API. */
 import assert from 'node:assert/strict'
 import { historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
 import { encodedLike } from '../../../../lib/operator/job-value.ts'

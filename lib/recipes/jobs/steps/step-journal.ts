@@ -1,10 +1,10 @@
 /** Reads a job's step history (core/jobs/step-history.ts), for a run and for `job.steps()`. */
-import { isMissingNode } from '../../api/results.ts'
-import { historyNameOf, keyIn, positionsIn, type StepRecord, stepNameMax } from '../../core/jobs/step-records.ts'
-import type { NodeContent, RecipeSession } from '../common/context.ts'
-import { childCount, readAll } from '../common/parents.ts'
-import { below, decodedName, encodedName } from '../common/paths.ts'
-import { type JobsPaths, splitRecord } from './jobs-tree.ts'
+import { isMissingNode } from '../../../api/results.ts'
+import { historyNameOf, keyIn, positionsIn, type StepRecord, stepNameMax } from '../../../core/jobs/step-records.ts'
+import type { NodeContent, RecipeSession } from '../../common/context.ts'
+import { childCount, readAll } from '../../common/parents.ts'
+import { below, decodedName, encodedName } from '../../common/paths.ts'
+import { type JobsPaths, splitRecord } from '../jobs-tree.ts'
 
 /** One step of a job, as returned by {@link Job.steps}. */
 export interface StepStatus {

@@ -1,9 +1,9 @@
 /** The interface between a job's run (job-run.ts) and its step runner. */
-import type { CoordError } from '../../base/errors.ts'
-import type { HistoryReport } from '../../core/jobs/reports.ts'
-import type { ChildRequest } from '../../core/jobs/step-records.ts'
-import type { RecipeContext, RecipeSession } from '../common/context.ts'
-import type { Progress } from './job-progress.ts'
+import type { CoordError } from '../../../base/errors.ts'
+import type { HistoryReport } from '../../../core/jobs/reports.ts'
+import type { ChildRequest } from '../../../core/jobs/step-records.ts'
+import type { RecipeContext, RecipeSession } from '../../common/context.ts'
+import type { Progress } from '../job-progress.ts'
 
 /**
  * A child job that is ready to be submitted. `submit` sends it to the state machine and resolves with a status code.

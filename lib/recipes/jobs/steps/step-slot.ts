@@ -4,9 +4,9 @@
  * marked its assignment, so that the dispatcher can reclaim the slot (core/jobs/dispatcher.ts).
  */
 
-import { rulesAt } from '../../core/jobs/rules.ts'
-import type { Timer } from '../../ports/clock.ts'
-import { parseProgress } from './job-progress.ts'
+import { rulesAt } from '../../../core/jobs/rules.ts'
+import type { Timer } from '../../../ports/clock.ts'
+import { parseProgress } from '../job-progress.ts'
 import type { StepHost } from './step-host.ts'
 
 /** The longest time for which a run lingers in one wait. */

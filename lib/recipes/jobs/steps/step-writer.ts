@@ -1,10 +1,10 @@
 /** Writes a run's entries to its step history. Every result, failure, note and wait is recorded here. */
-import type { MultiOperation } from '../../api/znodes.ts'
-import { CoordError } from '../../base/errors.ts'
-import { historyNodesMax, type StepRecord, type SuspendRequest } from '../../core/jobs/step-records.ts'
-import { hasCode, isOutage, toJson } from '../common/context.ts'
-import { below } from '../common/paths.ts'
-import { withRecord } from './jobs-tree.ts'
+import type { MultiOperation } from '../../../api/znodes.ts'
+import { CoordError } from '../../../base/errors.ts'
+import { historyNodesMax, type StepRecord, type SuspendRequest } from '../../../core/jobs/step-records.ts'
+import { hasCode, isOutage, toJson } from '../../common/context.ts'
+import { below } from '../../common/paths.ts'
+import { withRecord } from '../jobs-tree.ts'
 import type { StepHost } from './step-host.ts'
 import { idOf, type StepJournal } from './step-journal.ts'
 

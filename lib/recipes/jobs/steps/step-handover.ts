@@ -1,8 +1,8 @@
 /** Connects a `submit` with `replace` to the run that calls it, if it replaces that run's job (core/jobs/step-handover.ts). */
-import { rulesAt } from '../../core/jobs/rules.ts'
-import { type Handover, keyIn, withHandover } from '../../core/jobs/step-records.ts'
-import { hasCode, type RecipeContext, readNode, retryAcrossSessions } from '../common/context.ts'
-import { lostError } from '../locks/held.ts'
+import { rulesAt } from '../../../core/jobs/rules.ts'
+import { type Handover, keyIn, withHandover } from '../../../core/jobs/step-records.ts'
+import { hasCode, type RecipeContext, readNode, retryAcrossSessions } from '../../common/context.ts'
+import { lostError } from '../../locks/held.ts'
 import type { StepHost } from './step-host.ts'
 import { currentScope } from './step-scope.ts'
 

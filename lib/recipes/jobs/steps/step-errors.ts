@@ -1,10 +1,10 @@
 /** Stores the error of a failed step, and rebuilds it so that every run of the job sees the same error. */
 
-import { textOfError } from '../../api/errors/error-text.ts'
-import { isObject } from '../../api/options/checks.ts'
-import { CoordError } from '../../base/errors.ts'
-import { fromJson, toJson } from '../common/context.ts'
-import { decodedName } from '../common/paths.ts'
+import { textOfError } from '../../../api/errors/error-text.ts'
+import { isObject } from '../../../api/options/checks.ts'
+import { CoordError } from '../../../base/errors.ts'
+import { fromJson, toJson } from '../../common/context.ts'
+import { decodedName } from '../../common/paths.ts'
 import type { StepEntry } from './step-journal.ts'
 
 const [textMax, stackMax, causesMax] = [500, 2000, 4]

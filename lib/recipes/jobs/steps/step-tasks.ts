@@ -3,12 +3,12 @@
  * waits for its backoff and becomes due again. Rule 3 of step-runner.ts is implemented by `#settle` and `#fail`.
  */
 
-import { isBudgetError } from '../../base/budget-error.ts'
-import { DeadlineQueue } from '../../base/deadline-queue.ts'
-import { CoordError } from '../../base/errors.ts'
-import type { Timer } from '../../ports/clock.ts'
-import { timeoutError } from '../workers/assigned-run.ts'
-import { backoffAfter } from './jobs-tree.ts'
+import { isBudgetError } from '../../../base/budget-error.ts'
+import { DeadlineQueue } from '../../../base/deadline-queue.ts'
+import { CoordError } from '../../../base/errors.ts'
+import type { Timer } from '../../../ports/clock.ts'
+import { timeoutError } from '../../workers/assigned-run.ts'
+import { backoffAfter } from '../jobs-tree.ts'
 import type { StepAttempts } from './step-attempts.ts'
 import type { Call, StepCalls } from './step-calls.ts'
 import { describeStepError, encodeError } from './step-errors.ts'

@@ -3,8 +3,8 @@
  * history order, with all microtasks run in between, so `Promise.race` has the same winner in every run. The
  * microtasks after a delivery are called a turn.
  */
-import { decodeForeign, type ValueCodec } from '../../api/values/values.ts'
-import { Heap } from '../../base/heap.ts'
+import { decodeForeign, type ValueCodec } from '../../../api/values/values.ts'
+import { Heap } from '../../../base/heap.ts'
 import { buildStepError } from './step-errors.ts'
 import { type AwaitedIn, StepEvents } from './step-events.ts'
 import { idOf, type StepEntry, type StepJournal } from './step-journal.ts'

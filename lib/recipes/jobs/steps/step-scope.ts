@@ -2,7 +2,7 @@
  * The run and the step to which the calling code belongs, taken from the async context. The context is created by the
  * first step, so that an application without steps does not pay for it.
  */
-import { type ContextStorage, createContextStorage, inContext } from '../../base/ambient.ts'
+import { type ContextStorage, createContextStorage, inContext } from '../../../base/ambient.ts'
 
 export interface Scope {
   /** The run's handle. */

@@ -6,9 +6,9 @@
  * and will be retried anyway. Such a crash is charged to the steps that the next run starts first.
  */
 
-import { rulesAt } from '../../core/jobs/rules.ts'
-import { parseCrashedAttempt } from '../../core/jobs/run-record.ts'
-import type { StepNote } from '../../core/jobs/step-records.ts'
+import { rulesAt } from '../../../core/jobs/rules.ts'
+import { parseCrashedAttempt } from '../../../core/jobs/run-record.ts'
+import type { StepNote } from '../../../core/jobs/step-records.ts'
 import type { StepHost } from './step-host.ts'
 import type { StepJournal } from './step-journal.ts'
 import type { StepWriter } from './step-writer.ts'

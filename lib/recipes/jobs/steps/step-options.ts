@@ -1,5 +1,5 @@
 /** The arguments of `run.step`, `run.sleep`, `run.waitFor` and `run.child`. */
-import { namesOf, requireCount } from '../../api/options/checks.ts'
+import { namesOf, requireCount } from '../../../api/options/checks.ts'
 import type { ChildJob } from './step-host.ts'
 
 /** Options for {@link JobRun.step}. */
