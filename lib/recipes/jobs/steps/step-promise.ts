@@ -1,5 +1,6 @@
 /** The promise of a call of `run`, which detects whether the job function awaits it or only attaches a handler. */
 
+// oxlint-disable unicorn/no-thenable
 const ignore = (): void => {}
 
 /** Set while a handler is being attached, which also reads `constructor`. */

@@ -40,7 +40,7 @@ const fanOuts: Record<string, FanOut> = {
 for (const [helper, fanOut] of Object.entries(fanOuts))
   add(`${helper} with a failure and sleeps`, 'a,b,c,d,e,A,B,C,D,E', async (s) => {
     await s.start((_, run) =>
-      fanOut([...'abcde'], async (item) => {
+      fanOut('abcde'.split(''), async (item) => {
         await run.step(`check ${item}`, () => s.failFirst('check'))
         await s.act(run, item, 10)
         await run.sleep(`pause ${item}`, 100)
@@ -210,7 +210,7 @@ for (const [helper, fanOut] of Object.entries(fanOuts)) {
         await s.act(run, item, { a: 500, b: 600, c: 3000 }[item])
         await run.step(`log ${item}`, () => {})
       }
-      await fanOut([...'abc'], send).catch(s.log)
+      await fanOut(['a', 'b', 'c'], send).catch(s.log)
     }
     await s.deploy(await s.start(fn), fn)
     await s.finish()
@@ -430,7 +430,10 @@ for (const ending of ['at once', 'after a sleep']) {
         await run.sleep('day', 1000)
         await run
           .step('send', () => s.failFirst('mail', 9))
-          .finally(() => ending === 'at once' || run.sleep('undo', 10))
+          .catch(async (error) => {
+            if (ending !== 'at once') await run.sleep('undo', 10)
+            throw error
+          })
       },
       { attempts: 3 },
     )

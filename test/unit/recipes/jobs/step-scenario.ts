@@ -11,7 +11,7 @@ export class Scenario {
   readonly jobs: Jobs<unknown>
   readonly job: Job
   /** The side effects and results that the releases must agree on. */
-  readonly effects: unknown[] = []
+  readonly effects: string[] = []
   readonly #calls = new Map<string, number>()
 
   constructor(ensemble: TestEnsemble) {
@@ -21,7 +21,7 @@ export class Scenario {
     this.job = this.jobs.job('x')
   }
 
-  readonly log = (effect: unknown): void => void this.effects.push(effect)
+  readonly log = (effect: unknown): void => void this.effects.push(String(effect))
 
   /** Throws in the first `times` calls with this name. */
   failFirst(name: string, times = 1): void {
