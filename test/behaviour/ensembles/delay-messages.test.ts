@@ -47,6 +47,16 @@ describe('the cause in a message about a delay', () => {
     assert.match(warnings.messages.find((text) => text.startsWith('this process has had')) ?? '', blamesSlowness)
   })
 
+  it('is the connection if a disconnected client cannot acquire a lock', async () => {
+    await using fleet = await Fleet.start()
+    const remote = fleet.connect()
+    await fleet.until(remote.client.sync())
+    fleet.isolate(remote)
+    await fleet.advance(6_000)
+    const message = /^(?!.*quorum).*was not acquired within 500 ms: .*not responding/
+    await assert.rejects(fleet.until(remote.client.lock('/lock', { timeoutMs: 500 })), { message })
+  })
+
   it('follows the handshake while a client opens its first session', () => {
     const contact = new FirstContact('no answer')
     const { greeted } = contact.through(() => assert.fail())
