@@ -15,6 +15,7 @@ class Bench {
     syncLimitMs: 2_000,
     now: () => this.now,
     readIndex: (ready) => this.readIndexes.push(ready),
+    onTurn: () => {},
     isPending: ({ cxid }) => cxid > this.appliedThrough,
   })
 
