@@ -198,6 +198,11 @@ export class Held {
     if (!this.#isEnded) callListener(listener, request)
   }
 
+  /** @internal Counts a callback that starts (1) or settles (-1). A lost session waits for its running callbacks. */
+  countCallback(change: 1 | -1): void {
+    this.#session.callbacks.running += change
+  }
+
   /** @internal Ends ownership so that another process can take over. */
   leave(): void {
     this.end()
@@ -278,9 +283,11 @@ export class Lock extends Held implements AsyncDisposable {
     this.#work = new Promise((resolve) => {
       done = resolve
     })
+    this.countCallback(1)
     try {
       return await work()
     } finally {
+      this.countCallback(-1)
       this.#work = undefined
       done()
       if (this.#isLeaving) void this.release()

@@ -15,15 +15,18 @@ import type { ExpireSessionRequest } from '../../core/tree/operation.ts'
 import { erase, insert } from '../../core/tree/path-index.ts'
 import type { SessionId } from '../../core/tree/session-id.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
+import type { SessionOpening } from '../../ports/session-link.ts'
 import type { Replica } from '../replica.ts'
 
 /**
  * How long a lost session keeps its ephemeral nodes after the loss, so that aborted callbacks can stop before their
- * locks pass on. The wait cannot depend on the callbacks, because they may be waiting for the next session.
+ * locks pass on. The minimum covers work that the library cannot see, such as under `lock()`. The maximum is needed
+ * because a callback may be waiting for the next session.
  */
-const stopMs = 1000
+const stopMs = { min: 1000, max: 5000, poll: 100 }
 
 interface Successor {
+  readonly options: Pick<SessionOpening, 'isStopping'>
   predecessorZxid: Zxid | undefined
   openIfReady(): void
 }
@@ -31,7 +34,7 @@ interface Successor {
 interface Predecessor {
   readonly id: SessionId
   readonly passwordHash: Uint8Array
-  /** Set until `stopMs` have passed since the loss. */
+  /** Set while the session's callbacks are given time to stop. */
   stopTimer?: Timer | undefined
   /** The generation whose expiry was submitted to the current leader. */
   expiringGeneration?: number | undefined
@@ -54,10 +57,16 @@ export class Predecessors {
     const predecessor: Predecessor = { id, passwordHash }
     this.#bySuccessor.set(successor, predecessor)
     insert(this.#successors, id, successor)
-    const leftMs = Math.min(stopMs, lostAt + stopMs - this.#clock.now())
+    this.#awaitStop(successor, predecessor, Math.min(lostAt, this.#clock.now()))
+  }
+
+  #awaitStop(successor: Successor, predecessor: Predecessor, lostAt: number): void {
+    const limitMs = successor.options.isStopping?.() === true ? stopMs.max : stopMs.min
+    const leftMs = Math.ceil(lostAt + limitMs - this.#clock.now())
+    predecessor.stopTimer = undefined
     if (leftMs <= 0) return
-    predecessor.stopTimer = this.#clock.setTimer(leftMs, () => {
-      predecessor.stopTimer = undefined
+    predecessor.stopTimer = this.#clock.setTimer(Math.min(leftMs, stopMs.poll), () => {
+      this.#awaitStop(successor, predecessor, lostAt)
       successor.openIfReady()
     })
   }

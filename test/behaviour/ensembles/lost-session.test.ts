@@ -54,34 +54,40 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
       assert.ok(ensemble.now - returnsAt <= 2000, `${ensemble.now - returnsAt} ms`)
     })
 
-    it('keeps its lock for a second after the abort, even if the callback never settles', async () => {
-      await using ensemble = await start(1)
-      const [coord] = ensemble.coords
-      const waiter = await ensemble.until(coord.openSession({ timeoutMs: 40_000 }))
-      let abortedAt = Number.NaN
-      const path = await ensemble.until(
-        new Promise<string>((resolve) => {
-          void coord.withLock('/lock', (lock) => {
-            lock.signal.addEventListener('abort', () => {
-              abortedAt = ensemble.now
+    for (const [cleanupMs, fromMs, toMs] of [
+      [0, 1000, 1001],
+      [3000, 3000, 4600],
+      [60_000, 5000, 5001],
+    ] as const)
+      it(`keeps its lock for ${fromMs} ms after the abort if the callback needs ${cleanupMs} ms to stop`, async () => {
+        await using ensemble = await start(1)
+        const [coord] = ensemble.coords
+        const waiter = await ensemble.until(coord.openSession({ timeoutMs: 40_000 }))
+        let abortedAt = Number.NaN
+        const path = await ensemble.until(
+          new Promise<string>((resolve) => {
+            void coord.withLock('/lock', (lock) => {
+              lock.signal.addEventListener('abort', () => {
+                abortedAt = ensemble.now
+              })
+              resolve(lock.path)
+              return once(lock.signal, 'abort').then(() => ensemble.sleep(cleanupMs))
             })
-            resolve(lock.path)
-            return new Promise(() => {})
-          })
-        }),
-      )
-      let freedAt = Number.NaN
-      await ensemble.until(
-        waiter.exists(path, {
-          watch: () => {
-            freedAt = ensemble.now
-          },
-        }),
-      )
-      ensemble.pause(coord, 15_000)
-      await ensemble.advance(30_000)
-      assert.equal(Math.round(freedAt - abortedAt), 1000)
-    })
+          }),
+        )
+        let freedAt = Number.NaN
+        await ensemble.until(
+          waiter.exists(path, {
+            watch: () => {
+              freedAt = ensemble.now
+            },
+          }),
+        )
+        ensemble.pause(coord, 15_000)
+        await ensemble.advance(30_000)
+        const keptMs = Math.round(freedAt - abortedAt)
+        assert.ok(keptMs >= fromMs && keptMs < toMs, `${keptMs} ms`)
+      })
 
     it('delays, but does not time out, the write of a callback that cleans up', async () => {
       await using ensemble = await start(1, 300)
@@ -90,6 +96,23 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
       const written = onNext(coord, 'lost', () => coord.create('/worker', 2))
       ensemble.pause(coord, 15_000)
       assert.equal(await ensemble.until(written), '/worker')
+    })
+
+    it('keeps a job whose handler returns a few seconds after the loss', async () => {
+      await using ensemble = await start(1)
+      const [coord] = ensemble.coords
+      let isRunning = true
+      const work = async (): Promise<void> => {
+        await onNext(coord, 'lost', () => ensemble.sleep(3000))
+        isRunning = false
+      }
+      await ensemble.until(coord.jobs('mails').work(work, { attempts: 1 }))
+      const job = await ensemble.until(coord.jobs('mails').submit(1))
+      await ensemble.advance(1000)
+      ensemble.pause(coord, 15_000)
+      await ensemble.until(onNext(coord, 'lost', () => {}))
+      assert.equal(await ensemble.until(onNext(coord, 'connected', () => isRunning)), false)
+      await ensemble.until(job.result())
     })
 
     it('causes no delay if it has no ephemeral nodes', async () => {
