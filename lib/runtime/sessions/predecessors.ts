@@ -19,14 +19,14 @@ import type { SessionOpening } from '../../ports/session-link.ts'
 import type { Replica } from '../replica.ts'
 
 /**
- * How long a lost session keeps its ephemeral nodes after the loss, so that aborted callbacks can stop before their
- * locks pass on. The minimum covers work that the library cannot see, such as under `lock()`. The maximum is needed
- * because a callback may be waiting for the next session.
+ * A lost session keeps its ephemeral nodes until its aborted callbacks have settled or the leader expires it. It keeps
+ * them for at least this long after the loss, for work that the library cannot see, such as under `lock()`.
  */
-const stopMs = { min: 1000, max: 5000, poll: 100 }
+const stopMs = 1000
+const pollMs = 100
 
 interface Successor {
-  readonly options: Pick<SessionOpening, 'isStopping'>
+  readonly options: Pick<SessionOpening, 'isStopping' | 'requestTimeoutMs'>
   predecessorZxid: Zxid | undefined
   openIfReady(): void
 }
@@ -61,11 +61,13 @@ export class Predecessors {
   }
 
   #awaitStop(successor: Successor, predecessor: Predecessor, lostAt: number): void {
-    const limitMs = successor.options.isStopping?.() === true ? stopMs.max : stopMs.min
-    const leftMs = Math.ceil(lostAt + limitMs - this.#clock.now())
+    const { isStopping, requestTimeoutMs } = successor.options
+    // The minimum alone must not make the successor's calls time out.
+    const minimumMs = Math.min(stopMs, requestTimeoutMs / 2)
+    const leftMs = isStopping?.() === true ? pollMs : Math.ceil(lostAt + minimumMs - this.#clock.now())
     predecessor.stopTimer = undefined
     if (leftMs <= 0) return
-    predecessor.stopTimer = this.#clock.setTimer(Math.min(leftMs, stopMs.poll), () => {
+    predecessor.stopTimer = this.#clock.setTimer(Math.min(leftMs, pollMs), () => {
       this.#awaitStop(successor, predecessor, lostAt)
       successor.openIfReady()
     })

@@ -57,7 +57,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
     for (const [cleanupMs, fromMs, toMs] of [
       [0, 1000, 1001],
       [3000, 3000, 4600],
-      [60_000, 5000, 5001],
+      [60_000, 7000, 10_100],
     ] as const)
       it(`keeps its lock for ${fromMs} ms after the abort if the callback needs ${cleanupMs} ms to stop`, async () => {
         await using ensemble = await start(1)
@@ -89,13 +89,27 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         assert.ok(keptMs >= fromMs && keptMs < toMs, `${keptMs} ms`)
       })
 
-    it('delays, but does not time out, the write of a callback that cleans up', async () => {
+    it('delays a write by less than a short request timeout', async () => {
       await using ensemble = await start(1, 300)
       const [coord] = ensemble.coords
       await ensemble.until(coord.create('/worker', 1, ephemeral))
       const written = onNext(coord, 'lost', () => coord.create('/worker', 2))
       ensemble.pause(coord, 15_000)
       assert.equal(await ensemble.until(written), '/worker')
+    })
+
+    it('times out the call of an aborted callback, and connects once that callback has settled', async () => {
+      await using ensemble = await start(1, 300)
+      const [coord] = ensemble.coords
+      const waited = coord.withLock('/lock', async () => {
+        ensemble.pause(coord, 15_000)
+        const lostAt = await onNext(coord, 'lost', () => ensemble.now)
+        await assert.rejects(coord.create('/cleanup'), { code: 'COORD_NO_QUORUM' })
+        return ensemble.now - lostAt
+      })
+      assert.ok((await ensemble.until(waited)) <= 330)
+      await ensemble.advance(2000)
+      assert.equal(coord.state, 'connected')
     })
 
     it('keeps a job whose handler returns a few seconds after the loss', async () => {
