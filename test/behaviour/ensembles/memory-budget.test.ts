@@ -170,7 +170,7 @@ describe('the memory budget @slow', () => {
     await using ensemble = await createTestEnsemble({ ...options, size: 1 })
     const [coord] = ensemble.coords
     const jobs = coord.jobs('mails')
-    const writers = await ensemble.until(Promise.all(Array.from({ length: 50 }, () => jobs.submit('write'))))
+    const writers = await ensemble.until(Promise.all(Array.from({ length: 150 }, () => jobs.submit('write'))))
     await ensemble.until(jobs.submit('free'))
     await fill(ensemble, ballastOf(coord))
     await ensemble.until(
