@@ -21,7 +21,7 @@ export class SessionFeed {
    * The last state that the sessions saw before an outage, used to suppress duplicate events. Cleared once the replica
    * has replayed the log up to that state.
    */
-  #seen: ReplicatedState | undefined
+  #seen: { readonly lastZxid: Zxid; readonly state?: ReplicatedState } | undefined
   /**
    * Whether events are being withheld, because the state was rebuilt after a divergence and the replicas still
    * disagree. Once they agree, `onInstalled` delivers the differences.
@@ -36,7 +36,19 @@ export class SessionFeed {
 
   /** Records the state that the sessions have seen at the start of an outage. */
   interrupt(state: ReplicatedState): void {
-    this.#seen ??= state
+    this.#seen ??= { lastZxid: state.lastZxid, state }
+  }
+
+  /** The state that the sessions saw before an outage, for as long as it is kept in memory. */
+  get seenState(): ReplicatedState | undefined {
+    return this.#seen?.state
+  }
+
+  /** Frees `seenState`. The sessions are lost, because their missed events can no longer be determined. */
+  releaseSeenState(): void {
+    if (this.#seen === undefined || this.isHeld) return
+    this.#seen = { lastZxid: this.#seen.lastZxid }
+    this.#sessions.loseEarly('this member has too little memory to keep its sessions while it reloads its data')
   }
 
   /**
@@ -73,7 +85,7 @@ export class SessionFeed {
     const seen = this.#seen
     if (seen !== undefined && state.lastZxid < seen.lastZxid) return
     this.#seen = undefined
-    this.#sessions.onInstalled(seen ?? before)
+    this.#sessions.onInstalled(seen?.state ?? before)
   }
 
   onStepped(state: ReplicatedState): void {
