@@ -25,7 +25,9 @@ async function measure(kind: string, bytes: number): Promise<void> {
   const add = async (): Promise<number[]> => {
     for (const end = next + count; next < end; )
       await ensemble.until(
-        Promise.all(Array.from({ length: 500 }, () => kinds[kind]?.(coord, `entry-${next++}`, new Uint8Array(bytes)))),
+        Promise.all(
+          Array.from({ length: 500 }, async () => kinds[kind]?.(coord, `entry-${next++}`, new Uint8Array(bytes))),
+        ),
       )
     // Replace the log's tail, which has a constant size.
     for (let write = 0; write < 20; write++) await ensemble.until(coord.setData('/', new Uint8Array(1_000_000)))

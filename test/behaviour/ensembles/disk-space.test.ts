@@ -5,7 +5,8 @@ import type { StorageChange } from '../../../lib/ports/storage.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 
 const MiB = 2 ** 20
-const { commit, measureSpace } = GuardedStorage.prototype
+const commit = Reflect.get(GuardedStorage.prototype, 'commit')
+const measureSpace = Reflect.get(GuardedStorage.prototype, 'measureSpace')
 const limits = { checkpointEntries: 20, checkpointShare: 0 }
 
 /** Gives the stores these free bytes, in the order in which they open. */

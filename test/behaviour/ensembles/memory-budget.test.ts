@@ -74,7 +74,7 @@ describe('the memory budget @slow', () => {
       () => coord.claim('key'),
       () => coord.rateLimit('api', { limit: 1, perMs: 1000 }).tryTake('key'),
     ]
-    for (const write of writes) await ensemble.until(assert.rejects(write, rejection, `${write}`))
+    for (const write of writes) await ensemble.until(assert.rejects(write, rejection, String(write)))
     await ensemble.until(coord.delete('/ballast', { recursive: true }))
     for (const write of writes) await ensemble.until(write())
   })
@@ -110,7 +110,7 @@ describe('the memory budget @slow', () => {
       () => tasks.work(() => {}).then(() => task.finished()),
       async () => (await queue.take()).done(),
     ]
-    for (const call of calls) await ensemble.until(call()).catch((error) => assert.fail(`${call}: ${error}`))
+    for (const call of calls) await ensemble.until(call()).catch((error) => assert.fail(`${String(call)}: ${error}`))
     await ensemble.until(assert.rejects(coord.create('/new'), rejection))
   })
 
@@ -141,7 +141,7 @@ describe('the memory budget @slow', () => {
       Promise.all([jobs.submit('job'), jobs.submit(''), tasks.submit('task')]),
     )
     await fill(ensemble, ballastOf(coord))
-    const handle = (key: unknown): unknown => key !== '' && coord.claim(`${key}`)
+    const handle = (key: unknown): unknown => key !== '' && coord.claim(String(key))
     await ensemble.until(
       Promise.all([
         jobs.work(handle, { attempts: 1, capacity: 1 }),

@@ -16,7 +16,7 @@ async function start(heapMiB: number, options: object, directory: string): Promi
 }
 
 async function run<K extends keyof Commands>(child: ChildProcess, name: K): Promise<Awaited<ReturnType<Commands[K]>>> {
-  const exited = once(child, 'exit').then((ending) => assert.fail(`the member ended during ${name}: ${ending}`))
+  const exited = once(child, 'exit').then((ending) => assert.fail(`the member ended during ${name}: ${ending.join()}`))
   return (await Promise.race([ask<{ result: never }>(child, name), exited])).result
 }
 
@@ -44,7 +44,7 @@ describe('members with a small heap', () => {
     assert.ok((await run(late, 'phases')).includes('snapshot'))
     assert.deepEqual(new Set(await run(late, 'drain')), new Set(accepted))
     const peaks = await Promise.all([...quorum, late].map((child) => run(child, 'peakBytes')))
-    assert.ok(Math.max(...peaks) < 512 * MiB, `resident bytes: ${peaks}`)
+    assert.ok(Math.max(...peaks) < 512 * MiB, `resident bytes: ${peaks.join()}`)
   })
 
   for (const thread of [false, true])

@@ -60,4 +60,4 @@ const commands = {
 
 export type Commands = typeof commands
 
-process.on('message', async (name: keyof Commands) => process.send?.({ result: await commands[name]() }))
+process.on('message', (name: keyof Commands) => void commands[name]().then((result) => process.send?.({ result })))

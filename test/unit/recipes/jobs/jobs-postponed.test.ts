@@ -22,7 +22,7 @@ async function resultOf(handler: Handler, error: Error = budgetError('full')): P
 const handlers: Record<string, Handler> = {
   directly: (write) => write(),
   'as a cause': (write) => write().catch((cause) => Promise.reject(new Error('wrapped', { cause }))),
-  'in an AggregateError': (write) => Promise.any([write()]),
+  'in an AggregateError': (write) => Promise.any([write(), write()]),
   'in a step': (write, run) => run.step('write', write).catch(() => 'compensated'),
   'in a nested step': (write, run) => run.step('outer', () => run.step('write', write)),
   'after a step': (write, run) => run.step('first', () => 1).then(write),
