@@ -15,6 +15,8 @@ export interface Plan {
   readonly chaosMs: number
   /** Overrides the time limit of each recovery step, for tests of the world itself. */
   readonly restMs?: number
+  /** Whether the plan has no faults or takeovers and meets the network requirements, so that G17 applies. */
+  readonly isHealthy?: boolean
   readonly faults: readonly Fault[]
   readonly clients: readonly ClientPlan[]
   readonly holders: readonly HolderPlan[]
@@ -54,7 +56,7 @@ export interface EnsemblePlan {
   /** For each observer, whether it has a disk. If there are observers, only the founders vote. */
   readonly observers?: readonly boolean[]
   readonly networkDelayMs: DelayRange
-  /** The bandwidth of every link. It is no fault: in a plan without faults, no session may be lost (G17). */
+  /** The bandwidth of every link. */
   readonly bytesPerMs?: number
   readonly syncMs: number
   readonly clockDrift: number

@@ -150,7 +150,7 @@ class Run {
     for (const watcher of this.#watchers) watcher.end()
     await this.#takeFinals()
     checkHistory(this.#history, !this.#decides)
-    if (bytesPerMs !== undefined && faults.length === 0) slowIsNotBroken(this.#history)
+    if (this.#plan.isHealthy === true) slowIsNotBroken(this.#history)
     const { calls, entries, fencedWrites } = this.#history
     for (const { result } of entries) if ('budget' in result) this.#faults.hit('write over the budget')
     const { traceHash } = this.recorder

@@ -136,7 +136,7 @@ const bursts: Scenario = (seed) => {
   const holders = ensemble.durable.map(
     (_, machine): HolderPlan => ({ machine, how: 'election', turns: [{ at: 4_000, forMs: 0 }] }),
   )
-  return { seed, ensemble, chaosMs, faults: [], clients, holders }
+  return { seed, ensemble, chaosMs, isHealthy: true, faults: [], clients, holders }
 }
 
 /** The seed's own faults and tight limits, while send windows are full. */
