@@ -239,7 +239,6 @@ export class Held {
 /** A held lock, semaphore lease or similar resource that its holder can release. */
 export class Lock extends Held implements AsyncDisposable {
   readonly #deleteNode: () => Promise<void>
-  readonly #isConfirmed: boolean
   /** @internal */
   protected readonly disown: () => void
   #released: Promise<void> | undefined
@@ -252,13 +251,8 @@ export class Lock extends Held implements AsyncDisposable {
    * @internal Wraps the node of a waiter that has acquired the lock. The waiter's `leave` function must delete the
    * node, retrying as necessary, and must never reject.
    */
-  constructor(context: Pick<RecipeContext, 'root' | 'clock' | 'own'>, waiter: WaiterNode) {
-    const { session, path, token, leave, isUncontended = false } = waiter
-    // The listing has proved ownership, so the first read only sets the watch. A remote client saves a round trip by not
-    // waiting for that read, unless other calls could delay it or an ACL could deny it.
-    const isConfirmed = isUncontended && session.isRemoteAndIdle && session.hasAcl !== true
+  constructor(context: Pick<RecipeContext, 'root' | 'clock' | 'own'>, { session, path, token, leave }: WaiterNode) {
     super(context, session, path, token)
-    this.#isConfirmed = isConfirmed
     this.#deleteNode = leave
     this.disown = context.own(this)
     // Delete the lock's node even if ownership was lost rather than released. After a late heartbeat, the client may
@@ -267,11 +261,6 @@ export class Lock extends Held implements AsyncDisposable {
     this.afterEnd(context.clock, () => {
       if (!this.#isLeaving) void this.release()
     })
-  }
-
-  /** @internal */
-  override confirm(signal?: AbortSignal): Promise<boolean> {
-    return this.#isConfirmed && signal?.aborted !== true ? Promise.resolve(this.held) : super.confirm(signal)
   }
 
   /**

@@ -24,7 +24,6 @@ interface Predecessor {
 interface Listing {
   /** The zxid of the last change to the children, or 0 if the parent node does not exist. */
   readonly pzxid: bigint
-  readonly callId?: number
   readonly names: ReadonlySet<string>
   /** The blocking nodes that are not known to be deleted, sorted by sequence number. */
   readonly predecessors: Predecessor[]
@@ -84,12 +83,6 @@ export class WaitQueueOrder {
     return this.#listing.predecessors.findLast(({ sequence }) => sequence < own)
   }
 
-  /** Whether the latest listing contains this waiter and no other node, and no later call can have deleted it. */
-  isAlone({ name }: WaiterId): boolean {
-    const { names, callId } = this.#listing
-    return names.size === 1 && names.has(name) && callId === this.session.lastCallId
-  }
-
   /** Removes a deleted node from the cached listing. */
   noteGone(node: Predecessor): void {
     const { predecessors } = this.#listing
@@ -105,13 +98,11 @@ export class WaitQueueOrder {
   }
 
   async #listNow(): Promise<Listing> {
-    const listed = this.session.getChildren(this.queuePath)
-    const callId = this.session.lastCallId
-    const found = await listed.catch(ignoring('COORD_NO_NODE'))
+    const found = await this.session.getChildren(this.queuePath).catch(ignoring('COORD_NO_NODE'))
     const children = found?.children ?? []
     const predecessors = children.filter(this.#waitsFor).map((name) => ({ name, sequence: Number(sequenceOf(name)) }))
     predecessors.sort((a, b) => a.sequence - b.sequence)
-    this.#listing = { pzxid: found?.stat.pzxid ?? 0n, callId, names: new Set(children), predecessors }
+    this.#listing = { pzxid: found?.stat.pzxid ?? 0n, names: new Set(children), predecessors }
     return this.#listing
   }
 }

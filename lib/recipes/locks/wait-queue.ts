@@ -40,8 +40,6 @@ export interface WaiterNode {
   readonly token: bigint
   /** Deletes the node, which unblocks its successor. Never rejects. */
   readonly leave: () => Promise<void>
-  /** Whether the reply that has just arrived listed this node and no other. */
-  readonly isUncontended?: boolean
 }
 
 /**
@@ -71,7 +69,7 @@ export async function enqueue(
         signal,
       ),
     )
-    if (found === 'first' || found === 'alone') return { ...waiter, isUncontended: found === 'alone' }
+    if (found === 'first') return waiter
   }
 }
 
@@ -89,7 +87,7 @@ export async function tryEnqueue(
   for (;;) {
     const waiter = await retryAcrossSessions(context, () => appendWaiter(context, queuePath, signal, kind))
     const found = await withOrder(waiter, queuePath, kind, (order) => checkPosition(order, waiter, undefined, signal))
-    if (found === 'first' || found === 'alone') return { ...waiter, isUncontended: found === 'alone' }
+    if (found === 'first') return waiter
     await waiter.leave()
     // If the waiter node was deleted externally, the queue may be empty, so try again.
     if (found !== 'lost') return undefined
@@ -258,16 +256,15 @@ export async function createWaiter(
 }
 
 /**
- * Checks a waiter's position. Returns `alone` if a new listing contains only the waiter, `first` if nothing blocks it,
- * and `lost` if its node is gone. Otherwise returns undefined, and `watch` is called when the blocking predecessor is
- * deleted.
+ * Checks a waiter's position. Returns `first` if nothing blocks it and `lost` if its node is gone. Otherwise returns
+ * undefined, and `watch` is called when the blocking predecessor is deleted.
  */
 async function checkPosition(
   order: WaitQueueOrder,
   { path, token }: WaiterNode,
   watch: (() => void) | undefined,
   signal: AbortSignal | undefined,
-): Promise<'alone' | 'first' | 'lost' | undefined> {
+): Promise<'first' | 'lost' | undefined> {
   const { session, queuePath } = order
   const waiter: WaiterId = { name: nameOf(path), token }
   const exists = async (): Promise<boolean> =>
@@ -275,7 +272,6 @@ async function checkPosition(
   // Whether the waiter's own node exists. Undefined if a cached child list was used, in which case the node is checked
   // below.
   let isThere = await order.read(waiter, signal)
-  if (isThere === true && order.isAlone(waiter)) return 'alone'
   for (let goneCount = 1; isThere !== false; goneCount += 1) {
     const before = order.before(waiter)
     if (before === undefined) return (isThere ?? (await exists())) ? 'first' : 'lost'
