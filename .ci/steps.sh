@@ -26,6 +26,7 @@ steps_of() {
       simulated npm run test:slow -- --jobs 1
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/
       simulated npm run world -- --start 1 --seeds 8
+      simulated npm run world -- --start 1 --scenario bursts --seeds 1
       simulated npm run sim -- --start 1 --seeds 20
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       # The skipped files need openssl.
@@ -38,7 +39,8 @@ steps_of() {
       ;;
     world)
       simulated npm run world -- --start "$START" --seeds 200
-      simulated npm run world -- --start $((START + 200)) --seeds 100
+      simulated npm run world -- --start "$START" --scenario bursts --seeds 20
+      simulated npm run world -- --start "$START" --scenario burstsWithFaults --seeds 20
       simulated npm run world -- --start "$START" --scenario deploys --seeds 5
       ;;
     core)
