@@ -17,6 +17,13 @@ export interface ArchiveSettings {
   readonly backup?: string | undefined
 }
 
+interface ListCallbacks {
+  /** Called after each page, if the adapter lists in pages. */
+  readonly onPage?: () => void
+  /** Called if a listing without pages exceeds the usual timeout. It continues if its own timeout has grown. */
+  readonly onOverdue?: (error: NoResponse) => void
+}
+
 type Kind = 'put' | 'get' | 'list' | 'page' | 'delete'
 
 const writeMs = 6000
@@ -59,14 +66,15 @@ export class ArchiveStore {
     return decodeHead(name, await this.get(name, signal, 0))
   }
 
-  /** `onPage` is called after each page, if the adapter lists in pages. */
-  async list(signal: AbortSignal, onPage?: () => void): Promise<Listing> {
+  async list(signal: AbortSignal, { onPage, onOverdue }: ListCallbacks = {}): Promise<Listing> {
     const startedAt = this.#clock.now()
+    const overdue = onOverdue && this.#clock.setTimer(readMs, () => onOverdue(new NoResponse(readMs)))
     try {
       const names = await this.#call('list', this.#listMs, signal, (limit, stopHedging) =>
         this.#port.list(
           withPageRunner(limit, async (request) => {
             stopHedging()
+            overdue?.cancel()
             const page = await this.#call('page', readMs, limit, (pageLimit) => request(pageLimit))
             onPage?.()
             return page
@@ -78,6 +86,8 @@ export class ArchiveStore {
     } catch (error) {
       if (error instanceof NoResponse) this.#listMs = nextBackoffMs(listMs, this.#listMs)
       throw error
+    } finally {
+      overdue?.cancel()
     }
   }
 

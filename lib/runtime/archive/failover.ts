@@ -1,18 +1,13 @@
 /** Tests this replica's access to the archive, and takes over from a leader that has lost its own (rule A12). */
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
-import type { Peer } from '../../core/peer.ts'
-import type { MembershipRequest } from '../../core/zab/membership-request.ts'
 import type { MemberOptions } from '../member-options.ts'
 import { type ArchiveStore, describeFailure } from './archive-store.ts'
-import type { Confirmations } from './confirmations.ts'
+import { SoleVoter, type SoleVoterContext } from './sole-voter.ts'
 
-export interface FailoverContext {
+export interface FailoverContext extends SoleVoterContext {
   readonly options: Pick<MemberOptions, 'clock' | 'entropy'>
   readonly store: ArchiveStore
-  readonly confirmations: Confirmations
-  readonly peer: () => Peer
-  readonly request: (request: MembershipRequest, signal: AbortSignal) => Promise<void>
   readonly warn: (message: string) => void
 }
 
@@ -28,12 +23,14 @@ export class Failover {
   accessFailure: string | undefined
   readonly #context: FailoverContext
   readonly #stopping = new AbortController()
+  readonly #soleVoter: SoleVoter
   /** Aborts when this member stops serving under its current leader. */
   #term = new AbortController()
   #hasServed = false
 
   constructor(context: FailoverContext) {
     this.#context = context
+    this.#soleVoter = new SoleVoter(context, this.#stopping.signal)
   }
 
   get isLeaderFailing(): boolean {
@@ -54,6 +51,7 @@ export class Failover {
     // Until the member serves, a restore reports any failure, and the result would be stale by the time it has joined.
     if (!this.#hasServed) void this.#checkAccess()
     this.#hasServed = true
+    void this.#soleVoter.watch(this.#term.signal)
     if (role !== 'leading') void this.#watchLeader(this.#term.signal)
   }
 

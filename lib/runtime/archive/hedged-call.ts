@@ -19,7 +19,11 @@ export interface HedgeOptions {
 /** A request that has its own timeouts and retries calls `stopHedging`. Its outcome is then the outcome of the call. */
 export type HedgedRequest<T> = (signal: AbortSignal, stopHedging: () => void) => Promise<T>
 
-export class NoResponse extends Error {}
+export class NoResponse extends Error {
+  constructor(timeoutMs: number) {
+    super(`no response within ${timeoutMs} ms`)
+  }
+}
 
 /** The retries span more than a second, because some stores accept only one write per second and key. */
 const retryMs: BackoffRange = { first: 70, max: 1000 }
@@ -67,7 +71,7 @@ export async function callHedged<T>(options: HedgeOptions, request: HedgedReques
         }
       }
       release = onAbort(signal, () => reject(signal.reason))
-      timeout = clock.setTimer(timeoutMs, () => reject(new NoResponse(`no response within ${timeoutMs} ms`)))
+      timeout = clock.setTimer(timeoutMs, () => reject(new NoResponse(timeoutMs)))
       void send()
     })
   } finally {

@@ -137,7 +137,7 @@ export class Restorer {
 
   async #restore(request: Request, signal: AbortSignal): Promise<void> {
     const { store, onRestored } = this.#context
-    const listing = await store.list(signal, () => this.#onProgress(signal))
+    const listing = await store.list(signal, { onPage: () => this.#onProgress(signal) })
     this.#growth?.compare(listing)
     // The objects are stale if the lease lists an ensemble that was not archived. Only a backup can apply then.
     const isStale = request.mark === undefined && request.cluster !== ''
