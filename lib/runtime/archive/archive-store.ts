@@ -51,9 +51,21 @@ export class ArchiveStore {
     this.#clock = clock
   }
 
-  put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+  /**
+   * Reads the object back if a repetition began during the request that succeeded. An adapter may use one temporary file
+   * for both requests, which the repetition has then truncated.
+   */
+  async put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
     const timeoutMs = writeMs + 4 * transferMsOf(bytes.length)
-    return this.#call('put', timeoutMs, signal, (limit) => this.#port.put(name, bytes, limit), bytes.length)
+    let requests = 0
+    const request = async (limit: AbortSignal): Promise<number> => {
+      const number = ++requests
+      await this.#port.put(name, bytes, limit)
+      return number
+    }
+    const succeeded = await this.#call('put', timeoutMs, signal, request, bytes.length)
+    if (succeeded === requests || (await this.get(name, signal, bytes.length)).equals(bytes)) return
+    await callHedged({ clock: this.#clock, signal, timeoutMs, hedgeMs: undefined }, request)
   }
 
   async get(name: string, signal: AbortSignal, expectedBytes: number = objectBytes): Promise<Buffer> {

@@ -11,9 +11,9 @@ export interface HedgeOptions {
   readonly signal: AbortSignal
   /** The limit for all requests together. It also applies if a request ignores its signal. */
   readonly timeoutMs: number
-  /** The delay before a pending request is first repeated. */
-  readonly hedgeMs: number
-  readonly onSuccess: (durationMs: number, isRepetition: boolean) => void
+  /** The delay before a pending request is first repeated, or undefined to repeat only failed requests. */
+  readonly hedgeMs: number | undefined
+  readonly onSuccess?: (durationMs: number, isRepetition: boolean) => void
 }
 
 /** A request that has its own timeouts and retries calls `stopHedging`. Its outcome is then the outcome of the call. */
@@ -59,13 +59,14 @@ export async function callHedged<T>(options: HedgeOptions, request: HedgedReques
         const [controller, sentAt, isRepetition] = [new AbortController(), clock.now(), next !== undefined]
         abandon([...pending][1])
         pending.add(controller)
-        next = clock.setTimer(backoffMs({ first: hedgeMs, max: hedgeMsMax }, hedges), () => {
-          hedges += 1
-          void send()
-        })
+        if (hedgeMs !== undefined)
+          next = clock.setTimer(backoffMs({ first: hedgeMs, max: hedgeMsMax }, hedges), () => {
+            hedges += 1
+            void send()
+          })
         try {
           resolve(await request(controller.signal, () => pending.has(controller) && keepOnly(controller)))
-          if (pending.delete(controller)) onSuccess(clock.now() - sentAt, isRepetition)
+          if (pending.delete(controller)) onSuccess?.(clock.now() - sentAt, isRepetition)
         } catch (error) {
           if (pending.delete(controller)) onFailed(error)
         }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import type { Archive } from '../../../lib/ports/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { ArchivedReplicas, confirm, failPuts, has, heal, writeAndClose } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'
@@ -71,6 +72,39 @@ describe('the archive with an unreliable store @slow', () => {
         assert.ok(healthy.coord.member.role === 'leader' && healthy.coord.session === session)
       })
   }
+
+  it('keeps a confirmed write if the repetition of a slow upload truncates the same temporary file', async () => {
+    await using replicas = new ArchivedReplicas()
+    const objects = replicas.objects as Map<string, Uint8Array>
+    const temporary = new Map<string, Uint8Array>()
+    let diskMs = 1
+    const disk = (): Promise<void> => new Promise((resolve) => replicas.world.scheduler.schedule(diskMs, resolve))
+    const archive: Archive = {
+      description: 'a directory',
+      async put(name, bytes, signal) {
+        temporary.set(name, new Uint8Array())
+        await disk()
+        signal.throwIfAborted()
+        temporary.set(name, Uint8Array.from(bytes))
+        await disk()
+        objects.set(name, temporary.get(name) as Uint8Array)
+      },
+      get: async (name) => objects.get(name),
+      list: async () => [...objects.keys()],
+      delete: async (name) => void objects.delete(name),
+    }
+    replicas.objects = undefined
+    const replica = await replicas.join({ archive })
+    await confirm(replicas, replica, '/first')
+    diskMs = 300
+    await confirm(replicas, replica, '/slow')
+    replicas.crash(replica)
+    assert.deepEqual(
+      [...objects.keys()].filter((name) => objects.get(name)?.length === 0),
+      [],
+    )
+    assert.ok(await has(replicas, await replicas.join({ archive }), '/slow'))
+  })
 
   it('keeps its leader through a general outage', async () => {
     await using replicas = new ArchivedReplicas()

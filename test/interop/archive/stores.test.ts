@@ -121,6 +121,15 @@ describe('postgresArchive, with a real PostgreSQL server', () => {
     await Promise.all(calls.map((call) => assert.rejects(call, /lock timeout.*pg_stat_activity/)))
   })
 
+  it('uses a query method that the application has put on its pool', async () => {
+    const custom = new pg.Pool({ connectionString: server.url() })
+    await using _ = { [Symbol.asyncDispose]: () => custom.end() }
+    const query = (text: string, values?: string[]): Promise<pg.QueryResult> =>
+      pool.query(text.replaceAll('coord_archive_objects', 'tenant_objects'), values)
+    await postgresArchive({ query }, 'renamed').put('a', new Uint8Array(1), signal)
+    assert.deepEqual(await postgresArchive(Object.assign(custom, { query }), 'renamed').list(signal), ['a'])
+  })
+
   it('replaces a silent connection when its call is aborted', async () => {
     const sockets: Socket[] = []
     const stream = (): Socket => sockets[sockets.push(new Socket()) - 1] as Socket
