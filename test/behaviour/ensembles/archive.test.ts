@@ -252,7 +252,8 @@ describe('the archive', () => {
     it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const first = await replicas.join()
-      const submit = (value: number): Promise<unknown> => first.coord.jobs('orders').submit(value)
+      const submit = (value: number): Promise<unknown> =>
+        first.coord.jobs('orders').submit(value, { id: `job-${value}` })
       await replicas.until(
         first.coord.durably(() => Promise.all(Array.from({ length: 102 }, (_, value) => submit(value)))),
       )
@@ -261,10 +262,10 @@ describe('the archive', () => {
         call === 'put' && name.includes('.part.') ? { requestMs: 2500 } : undefined
       let [crashes, isDone] = [0, false]
       while (!isDone) {
-        assert.ok(crashes <= 4, 'the job keeps crashing the replicas')
+        // The manual allows two crashes beyond the job's attempts.
+        assert.ok(crashes <= 3 + 2, 'the job keeps crashing the replicas')
         const replica = await replicas.join()
         const handle = (value: unknown): unknown => {
-          isDone ||= value === 101
           if (value !== 100) return undefined
           crashes += 1
           replicas.crash(replica)
@@ -274,8 +275,10 @@ describe('the archive', () => {
           .jobs('orders')
           .work(handle, { attempts: 3, capacity: 1 })
           .then((worker) => worker.on('failed', ignore), ignore)
+        const jobs = replica.coord.jobs('orders')
+        const failed = assert.rejects(jobs.job('job-100').result(), { code: 'COORD_JOB_FAILED' })
+        void Promise.all([failed, jobs.job('job-101').result()]).then(() => (isDone = true), ignore)
         await replicas.waitFor(() => isDone || !replica.machine.isUp)
-        isDone &&= replica.machine.isUp
       }
       assert.ok(replicas.names.filter((name) => name.includes('.part.')).length <= 2)
     })
