@@ -17,6 +17,7 @@ export async function writeDurably<T>(
   session: ArchiveSession,
   write: () => T | PromiseLike<T>,
   { signal }: CallOptions,
+  isClosed: () => boolean,
 ): Promise<T> {
   const { durability, level } = session
   // ZooKeeper's servers, which have level 0, acknowledge only what they have stored.
@@ -34,9 +35,12 @@ export async function writeDurably<T>(
     // Wait after an error too, because callers take an error such as COORD_NODE_EXISTS for proof of an earlier write.
     await session.awaitArchive('always', { signal }).catch((cause: unknown) => {
       throwIfAborted(signal)
+      const reason = isClosed()
+        ? 'the client was closed before this call completed. close() waits for earlier calls until its timeoutMs'
+        : messageOf(cause)
       throw new CoordError(
         'COORD_NOT_ARCHIVED',
-        `the writes may not be in the archive, because the wait for it failed: ${messageOf(cause)}`,
+        `the writes may not be in the archive, because the wait for it failed: ${reason}`,
         { cause },
       )
     })

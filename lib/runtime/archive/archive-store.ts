@@ -33,6 +33,8 @@ const listMs: BackoffRange = { first: readMs, max: 8 * readMs }
 /** A request is slow after twice the latency of the last one of its kind, within this range, plus its transfer time. */
 const slowMs: BackoffRange = { first: 400, max: 3000 }
 const transferMsOf = (bytes: number): number => Math.floor(bytes / 1024)
+/** An upload gets longer, because on a slow link its repetition takes bandwidth that `close()` needs. */
+const uploadMsOf = (bytes: number): number => Math.min(4 * transferMsOf(bytes), slowMs.max + 2 * transferMsOf(bytes))
 
 export const describeFailure = (error: unknown): string => oneLine(messageOf(error)).slice(0, 1000).replace(/\.$/, '')
 
@@ -120,7 +122,8 @@ export class ArchiveStore {
   }
 
   #call<T>(kind: Kind, timeoutMs: number, signal: AbortSignal, request: HedgedRequest<T>, bytes = 0): Promise<T> {
-    const hedgeMs = nextBackoffMs(slowMs, this.#latencyMs.get(kind) ?? 0) + transferMsOf(bytes)
+    const transferMs = kind === 'put' ? uploadMsOf(bytes) : transferMsOf(bytes)
+    const hedgeMs = nextBackoffMs(slowMs, this.#latencyMs.get(kind) ?? 0) + transferMs
     const onSuccess = (durationMs: number, isRepetition: boolean): void => {
       this.#latencyMs.set(kind, durationMs - transferMsOf(bytes))
       if (isRepetition && kind === 'put') this.repeatedPuts += 1

@@ -60,7 +60,7 @@ export async function callHedged<T>(options: HedgeOptions, request: HedgedReques
         abandon([...pending][1])
         pending.add(controller)
         if (hedgeMs !== undefined)
-          next = clock.setTimer(backoffMs({ first: hedgeMs, max: hedgeMsMax }, hedges), () => {
+          next = clock.setTimer(backoffMs({ first: hedgeMs, max: Math.max(hedgeMs, hedgeMsMax) }, hedges), () => {
             hedges += 1
             void send()
           })

@@ -44,8 +44,11 @@ export async function chooseChain(
   // This holds for a survivor too. With another store, it would miss the writes that were confirmed after the mark.
   if (mark.zxid !== backupZxid && (chain?.end ?? 0n) < mark.zxid) {
     const found = chain === undefined ? 'has no complete snapshot' : `ends at zxid ${formatZxid(chain.end)}`
+    const isUnusable = chain === undefined && listing.objects.some(({ directory }) => directory === mark.directory)
+    const leftovers = isUnusable ? ` and the objects below v1/${mark.directory}/` : ''
+    const backup = listing.objects.length === 0 ? '. restoreFrom also applies only without that record' : ''
     throw new Error(
-      `the bootstrap lease records data up to zxid ${formatZxid(mark.zxid as Zxid)}, but v1/${mark.directory}/ ${found}. Check the archive option, or put the missing objects back. To accept the loss, delete the lease record`,
+      `the bootstrap lease records data up to zxid ${formatZxid(mark.zxid as Zxid)}, but v1/${mark.directory}/ ${found}. Check the archive option, or put the missing objects back. To accept the loss, delete the lease record${leftovers}${backup}`,
     )
   }
   const isAdopted = seriesOf(mark) !== mark.series && chain?.head.directory === mark.directory

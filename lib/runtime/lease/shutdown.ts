@@ -43,12 +43,13 @@ export class Shutdown {
   /** `peer` is the core that has just stopped. `finalEpoch` is set if its ensemble has ended cleanly (rule R9). */
   async finish(peer: Peer | undefined, finalEpoch: number | undefined): Promise<void> {
     const lease = this.#lease
-    const { archiver, confirmations } = lease.archive
+    const { archiver, confirmations, failover } = lease.archive
     try {
       if (peer === undefined) return
       const { cluster, serving, role } = peer.status
       if (serving && role !== 'leading') {
         if (confirmations.inactivity !== undefined || confirmations.confirmed >= peer.state.lastZxid) return
+        if (confirmations.failure === undefined && failover?.accessFailure !== undefined) return
         await this.#within(optionalMs, 0, (signal) => archiver?.assistLeader(peer, confirmations.failure, signal))
         return
       }

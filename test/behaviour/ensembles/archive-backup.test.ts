@@ -136,7 +136,10 @@ describe('restoreFrom with an archive', () => {
   })
 
   const obstacles: Record<string, [prepare: (replicas: ArchivedReplicas) => void, reason: RegExp]> = {
-    'the lease records data that is gone': [(replicas) => replicas.deleteObjects(() => true), /records data up to/],
+    'the lease records data that is gone': [
+      (replicas) => replicas.deleteObjects(() => true),
+      /records data up to.*restoreFrom/,
+    ],
     'only parts are left': [
       (replicas) => {
         replicas.deleteObjects((name) => !name.includes('.part.'))

@@ -76,6 +76,38 @@ describe('a clean stop with an archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/last'))
     })
 
+  it('does not duplicate the uploads of a backlog on a link of 400 KiB per second @slow', async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    let freeAt = 0
+    replicas.faultOf = (_, call, name) => {
+      if (call !== 'put') return undefined
+      const kib = Number(name.split('.').at(-1))
+      freeAt = Math.max(freeAt, replicas.now) + kib / 0.4
+      return { requestMs: freeAt - replicas.now }
+    }
+    for (let count = 0; count < 32; count += 1)
+      await replicas.until(replica.coord.setData('/first', 'x'.repeat(256 * 1024)))
+    await expectKept(replicas, replica)
+  })
+
+  for (const [since, limitMs] of [
+    ['its start', 200],
+    ['a moment ago', 1500],
+  ] as const)
+    it(`does not hold up a healthy leader's follower that has had no access since ${since} @slow`, async () => {
+      await using replicas = new ArchivedReplicas()
+      let isDenied = since === 'its start'
+      replicas.faultOf = (process) => (isDenied && process === 'r2' ? { failure: 'rejected' } : undefined)
+      const [, follower] = await replicas.three()
+      await replicas.advance(2000)
+      isDenied = true
+      const startedAt = replicas.now
+      await replicas.close(follower)
+      assert.ok(replicas.now - startedAt < limitMs, `close() took ${replicas.now - startedAt} ms`)
+    })
+
   it('holds off a successor while it repeats a lost upload', async () => {
     await using replicas = new ArchivedReplicas()
     const closing = (await loseLargestUpload(replicas, 10)).coord.close()
@@ -177,7 +209,7 @@ describe('a clean stop with an archive', () => {
       if (trouble === 'a hung store and lease') replicas.cutFromLease(replica)
       const rejected = assert.rejects(
         coord.durably(() => {}),
-        { code: 'COORD_NOT_ARCHIVED' },
+        { code: 'COORD_NOT_ARCHIVED', message: /close\(\).*timeoutMs/ },
       )
       if (trouble === 'a second call') void coord.close({ timeoutMs: 90_000 })
       const deadline = replicas.now + 31_000
