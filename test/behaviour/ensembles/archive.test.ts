@@ -261,11 +261,13 @@ describe('the archive', () => {
       replicas.faultOf = (_, call, name) =>
         call === 'put' && name.includes('.part.') ? { requestMs: 2500 } : undefined
       let [crashes, isDone] = [0, false]
+      let partsAtNextJob: number | undefined
       while (!isDone) {
         // The manual allows two crashes beyond the job's attempts.
         assert.ok(crashes <= 3 + 2, 'the job keeps crashing the replicas')
         const replica = await replicas.join()
         const handle = (value: unknown): unknown => {
+          if (value === 101) partsAtNextJob ??= replicas.names.filter((name) => name.includes('.part.')).length
           if (value !== 100) return undefined
           crashes += 1
           replicas.crash(replica)
@@ -280,7 +282,8 @@ describe('the archive', () => {
         void Promise.all([failed, jobs.job('job-101').result()]).then(() => (isDone = true), ignore)
         await replicas.waitFor(() => isDone || !replica.machine.isUp)
       }
-      assert.ok(replicas.names.filter((name) => name.includes('.part.')).length <= 2)
+      await replicas.waitFor(() => replicas.names.filter((name) => name.includes('.part.')).length === 1)
+      assert.ok(partsAtNextJob !== undefined && partsAtNextJob <= 2, `${partsAtNextJob} parts`)
     })
 
     for (const effect of ['step', 'child'])
