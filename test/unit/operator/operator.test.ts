@@ -316,7 +316,8 @@ describe('the operator API', () => {
     const again = await ensemble.until(ensemble.restart(c))
     assert.deepEqual(
       expired(again).map(({ at }) => at),
-      before.map(({ at }) => at),
+      // The survivor ends the session that it has lost as soon as the quorum returns.
+      [...before.map(({ at }) => at), a.recipeContext().clock.wallNow()],
     )
     // Only one of the two sessions had ephemeral nodes.
     assert.equal(new Operator(again).overview().lostSessions.length, 1)
