@@ -147,7 +147,7 @@ describe('an ensemble whose replicas have diverged', () => {
     await ensemble.until(leader.create('/after', ''))
   })
 
-  it('notifies watchers on a repaired member exactly once of each missed or rolled-back change', async () => {
+  it('notifies watchers on a repaired member exactly once of each missed or rolled-back change @slow', async () => {
     await using ensemble = await create(75, 3, true)
     const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     const [heard, known]: [string[], Set<string>] = [[], new Set()]
@@ -236,7 +236,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.ok(explained.some(({ reason }) => /you must choose/.test(reason)))
   })
 
-  it("lets a lagging voter catch up from the leader's snapshot after the diverged observer and another voter have crashed", async () => {
+  it("lets a lagging voter catch up from the leader's snapshot after the diverged observer and another voter have crashed @slow", async () => {
     await using ensemble = await createWith(75, { tail: { entries: 3, bytes: 1 << 20 } })
     const wrong = await ensemble.join({ role: 'observer' })
     const [leader, silent, gone] = leaderFirst(ensemble.coords)

@@ -27,7 +27,7 @@ describe('explain()', () => {
     }
   })
 
-  it('reports "noQuorum" on a new member that joins while too few voters are running', async () => {
+  it('reports "noQuorum" on a new member that joins while too few voters are running @slow', async () => {
     const ports = await freePorts(3)
     const peers = ports.map(addressAt)
     const founders = await Promise.all(ports.map((port) => joinEnsemble({ listen: { port }, peers })))

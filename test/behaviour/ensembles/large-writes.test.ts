@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
-describe('concurrent large writes', () => {
+describe('concurrent large writes @slow', () => {
   for (const role of ['leader', 'follower']) {
     it(`succeed on a ${role} even if their total size exceeds one frame`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 31, networkDelayMs: { min: 1, max: 2 } })

@@ -8,7 +8,7 @@ const endless = (): Promise<never> => new Promise(() => {})
 const votersOf = ({ member }: Coord): string[] => member.members.filter(({ voter }) => voter).map(({ name }) => name)
 
 describe('leave()', () => {
-  it('preserves a quorum when three of five busy voters leave together', async () => {
+  it('preserves a quorum when three of five busy voters leave together @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, seed: 1, durable: true })
     const coords = leaderFirst(ensemble.coords)
     const [leaving, staying] = [coords.slice(0, 3), coords.slice(3)]

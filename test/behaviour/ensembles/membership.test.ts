@@ -59,7 +59,7 @@ describe('automatic voter management', () => {
     )
   })
 
-  it('does not shrink the voter set when voters fail', async () => {
+  it('does not shrink the voter set when voters fail @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 5, seed: 3 })
     const [leader, ...others] = leaderFirst(ensemble.coords)
     for (const failed of others.slice(0, 2)) {
@@ -202,7 +202,7 @@ describe('graceful shutdown', () => {
     await advanceUntil(ensemble, () => votersOf(leader).length === 3, 'three vote')
   })
 
-  it('keeps a durable voter in the voter set after close()', async () => {
+  it('keeps a durable voter in the voter set after close() @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 14, durable: true })
     const [leader, other] = leaderFirst(ensemble.coords)
     await ensemble.until(other.close())
@@ -238,7 +238,7 @@ describe('graceful shutdown', () => {
     )
   })
 
-  it('resolves leave() only once the remaining members can form a quorum on their own, even with slow disks', async () => {
+  it('resolves leave() only once the remaining members can form a quorum on their own, even with slow disks @slow', async () => {
     for (const syncMs of [0, 20, 100, 300]) {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 3, durable: true })
       const [leader, leaver, other] = leaderFirst(ensemble.coords)
@@ -290,7 +290,7 @@ describe('graceful shutdown', () => {
 })
 
 describe('an in-memory ensemble', () => {
-  it('loses no data during repeated rolling restarts', async () => {
+  it('loses no data during repeated rolling restarts @slow', async () => {
     await using ensemble = await createTestEnsemble<number>({ size: 3, seed: 21 })
     const coords: Coord[] = [...ensemble.coords]
     for (let round = 0; round < 9; round++) {
@@ -324,7 +324,7 @@ describe('an in-memory ensemble', () => {
     assert.equal(a.state, 'lost')
   })
 
-  it('VO5: bootstraps again after all initial members crash, and a surviving member rejoins with a warning', async () => {
+  it('VO5: bootstraps again after all initial members crash, and a surviving member rejoins with a warning @slow', async () => {
     await using ensemble = await createTestEnsemble<number>({ size: 3, voters: 3, seed: 23 })
     const d = await ensemble.join()
     await ensemble.until(d.create('/x'))

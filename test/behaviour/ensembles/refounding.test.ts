@@ -131,7 +131,7 @@ describe('bootstrapping from a backup with restoreFrom', () => {
     await world.end()
   })
 
-  it("fires a surviving member's watches on a node that the restore reverts to an older state", async () => {
+  it("fires a surviving member's watches on a node that the restore reverts to an older state @slow", async () => {
     const backup = folder.at('config.snapshot')
     // Virtual time keeps advancing while the backup is read in real time, so joining must not time out.
     const join = { joinTimeoutMs: 2 ** 31 - 1 }

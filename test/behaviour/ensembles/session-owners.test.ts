@@ -102,7 +102,7 @@ describe('a session takeover', () => {
     }
   })
 
-  it('waits another full session timeout if the leader changes while the takeover is pending', async () => {
+  it('waits another full session timeout if the leader changes while the takeover is pending @slow', async () => {
     const { ensemble, leader, a, b, others, first, attach } = await holding(5)
     ensemble.partition([a], [leader, b, ...others])
     const opening = b.openSession({ attach })

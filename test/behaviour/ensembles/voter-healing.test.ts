@@ -80,7 +80,7 @@ describe('the voters of an ensemble with a bootstrap lease', () => {
     assert.deepEqual(votersOf(all[0]), namesOf(all))
   })
 
-  it('keep the third seat for a minute, and never shrink to one voter', async () => {
+  it('keep the third seat for a minute, and never shrink to one voter @slow', async () => {
     await using replicas = new Replicas()
     const [leader, second, crashed] = await replicas.three()
     replicas.crash(crashed)

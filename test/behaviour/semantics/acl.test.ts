@@ -102,7 +102,9 @@ describe('ACLs', () => {
     assert.deepEqual(await coord.whoAmI(), [{ scheme: 'digest', id: 'bob' }])
   })
 
-  test('AC-4, differs: the additional scrypt scheme authenticates with a slow, salted hash', async ({ coord }) => {
+  test('AC-4, differs: the additional scrypt scheme authenticates with a slow, salted hash @slow', async ({
+    coord,
+  }) => {
     const id = await scryptId('bob', 'pw')
     assert.match(id, /^bob:[A-Za-z0-9+/]{43}=$/)
     assert.notEqual(id.slice(4), (await scryptId('eve', 'pw')).slice(4))

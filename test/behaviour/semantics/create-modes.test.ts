@@ -79,7 +79,7 @@ describe('node expiry', () => {
     assert.equal(await coord.exists('/emptied'), undefined)
   })
 
-  it('CT-2: a container is reaped once it is emptied, or after five minutes if it never had children', async () => {
+  it('CT-2: a container is reaped once it is emptied, or after five minutes if it never had children @slow', async () => {
     await using ensemble = await Ensemble.start(often)
     const { coord } = ensemble
     await coord.create('/fresh', undefined, { mode: 'container' })

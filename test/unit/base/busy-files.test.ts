@@ -30,7 +30,7 @@ describe('renaming or removing a busy file', () => {
     syncBuiltinESMExports()
   })
 
-  it('retries on Windows until the other program releases the file', async () => {
+  it('retries on Windows until the other program releases the file @slow', async () => {
     for (const act of [() => renameFile('a', 'b'), () => removeFile('a'), async () => renameFileSync('a', 'b')]) {
       for (const code of ['EPERM', 'EACCES', 'EBUSY']) {
         refuse('win32', code, 2)

@@ -11,7 +11,7 @@ import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { until } from '../../integration/sockets/fixture.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
-describe('the audit log of operator actions', () => {
+describe('the audit log of operator actions @slow', () => {
   it('keeps each action with its author and reason, even after the member that performed it shuts down', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
     const [a, b, c] = ensemble.coords

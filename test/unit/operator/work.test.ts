@@ -45,7 +45,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     await ensemble.until(next.done())
   })
 
-  it('reports the age of the oldest queue item, even if it was delayed or has a lower priority', async () => {
+  it('reports the age of the oldest queue item, even if it was delayed or has a lower priority @slow', async () => {
     const mails = b.priorityQueue('/mails')
     const queueNow = async () => {
       await ensemble.until(a.sync())
@@ -87,7 +87,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     assert.ok((await oldestAt()) < -50_000)
   })
 
-  it('lists the recent runs and the next run of each schedule', async () => {
+  it('lists the recent runs and the next run of each schedule @slow', async () => {
     const schedule = b.schedule('report', '0 3 * * *', () => {}, { timeZone: 'Europe/Berlin' })
     const often = b.namespace('/shop').schedule('often', { everyMs: 60_000 }, () => {
       throw new Error('no disk')
@@ -191,7 +191,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     assert.equal(new Set(fired).size, 3)
   })
 
-  it('stops a job schedule from submitting jobs while it is paused', async () => {
+  it('stops a job schedule from submitting jobs while it is paused @slow', async () => {
     const mails = b.jobs('mails')
     mails.schedule('daily', { everyMs: 60_000 }, 'ann')
     await ensemble.advance(1000)

@@ -4,7 +4,7 @@ import { lateFollower } from './late-follower.ts'
 
 describe('a double barrier on a lagging member', () => {
   for (const hasSeenRound of [true, false])
-    it(`does not admit a newcomer to a round whose participants have expired (round seen: ${hasSeenRound})`, async () => {
+    it(`does not admit a newcomer to a round whose participants have expired (round seen: ${hasSeenRound}) @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
       const [late, other] = await lateFollower(ensemble)
       await ensemble.until(Promise.all([1, 2].map(() => other.doubleBarrier('/start', 2).enter())))

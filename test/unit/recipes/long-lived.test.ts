@@ -20,7 +20,7 @@ const starts: Readonly<Record<string, Start>> = {
 
 describe('a call that starts something long-lived', () => {
   for (const outageMs of [0, 30_000])
-    it(`waits for a quorum until its signal aborts or the client closes, ${outageMs} ms into an outage`, async () => {
+    it(`waits for a quorum until its signal aborts or the client closes, ${outageMs} ms into an outage @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 5, valueEncoding: 'json', seed: 1 })
       const [a, b, ...majority] = ensemble.coords
       ensemble.partition([a, b], majority)

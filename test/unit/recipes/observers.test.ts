@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 
-describe('observers of one election', () => {
+describe('observers of one election @slow', () => {
   it('are all notified of every new leader', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const [a] = ensemble.coords

@@ -77,7 +77,7 @@ const paths = [
   ...['/sessions/x', '/limits/login/ann'],
 ]
 
-describe('malformed data in recipe nodes', () => {
+describe('malformed data in recipe nodes @slow', () => {
   for (const [name, content] of Object.entries(contents))
     it(`does not crash or stall any recipe or operator call that reads it: ${name}`, async () => {
       await using coord = await joinEnsemble({ valueEncoding: 'json' })

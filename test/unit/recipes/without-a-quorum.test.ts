@@ -212,7 +212,7 @@ describe('the public API without a quorum', () => {
   it('returns false from safety checks such as canStop()', async () =>
     assert.deepEqual(await answersTo(certain, 30_000), allOf(certain, false)))
 
-  it('marks caches and watchers as stale', async () =>
+  it('marks caches and watchers as stale @slow', async () =>
     assert.deepEqual(await answersTo(stale, 30_000), allOf(stale, true)))
 
   it('rejects every short call within one request timeout, regardless of queueing and of when the outage began @slow', async () => {

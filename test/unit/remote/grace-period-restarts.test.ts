@@ -101,7 +101,7 @@ describe('the grace period during which a restarted durable member grants no loc
     await takeOver(fleet, lock, await restart(fleet))
   })
 
-  test('is skipped if the store is unchanged, even after more restarts than the store can record', async (fleet) => {
+  test('is skipped if the store is unchanged, even after more restarts than the store can record @slow', async (fleet) => {
     const lock = await fleet.until(fleet.connect(options).client.lock('/x'))
     const startedAt = fleet.now
     for (let count = 0; count <= tipWritersMax; count += 1) await restart(fleet)

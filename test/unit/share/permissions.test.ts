@@ -47,7 +47,7 @@ describe('a shared directory with overly broad permissions', () => {
     for (const name of ['host-1', 'store/journal-1']) writeFileSync(join(share, name), '', { mode: 0o600 })
   }
 
-  it('is reopened with its data intact, and the directory and all its files are made private', async () => {
+  it('is reopened with its data intact, and the directory and all its files are made private @slow', async () => {
     const first = await joinEnsemble({ share })
     await first.create('/order')
     await first.close()

@@ -128,7 +128,7 @@ describe('the message codec', () => {
   })
 })
 
-describe('the handshake codec', () => {
+describe('the handshake codec @slow', () => {
   const introduction = {
     version: protocolVersion,
     id: memberIdFrom('a'),
@@ -147,7 +147,7 @@ describe('the handshake codec', () => {
     encodeHandshake({ type: 'reject', rejection: 'secret', reason: 'the secrets differ' }),
   ]
 
-  it('throws only CoordError on fuzzed input', () => {
+  it('throws only CoordError on fuzzed input @slow', () => {
     fuzz('handshakes', decodeHandshake, (random, round) => {
       const whole = frames[round % frames.length] as Uint8Array
       return whole.slice(0, random.chance(0.7) ? whole.length : random.between(1, whole.length))

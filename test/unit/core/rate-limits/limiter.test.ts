@@ -117,7 +117,7 @@ describe('the rate limiter in the replicated state machine', () => {
     assert.equal(replayAtLevel(4), '6f371a16a15d466c')
   })
 
-  it('produces the same results as release 0.3.0 at feature level 5', () => {
+  it('produces the same results as release 0.3.0 at feature level 5 @slow', () => {
     assert.equal(replayAtLevel(5), 'ae06b25e72d35f28')
   })
 

@@ -67,7 +67,7 @@ describe('LeafIndex', () => {
     children.check()
   })
 
-  it('finds leaves whose names have colliding hashes', () => {
+  it('finds leaves whose names have colliding hashes @slow', () => {
     for (const isAlike of [(hash: number) => hash >>> 22 === 5, (hash: number) => (hash & 1023) === 5]) {
       const children = new Children()
       for (const name of alike(1500, isAlike)) children.add(name)

@@ -67,7 +67,7 @@ describe('the packed node encoding', () => {
         assert.throws(() => packNode({ ...usual, [field]: value }), InvariantError, `${field} ${value}`)
   })
 
-  it('rejects input that is truncated at any offset', () => {
+  it('rejects input that is truncated at any offset @slow', () => {
     fc.assert(
       fc.property(fields, (given) => {
         const packed = packNode({ ...given, data: undefined })
@@ -80,7 +80,7 @@ describe('the packed node encoding', () => {
   })
 })
 
-describe('a leaf node', () => {
+describe('a leaf node @slow', () => {
   let fixture: Fixture
   beforeEach(() => {
     fixture = new Fixture()

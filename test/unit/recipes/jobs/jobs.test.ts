@@ -14,7 +14,7 @@ const never = (): Promise<never> => new Promise(() => {})
 const test = testWith(() => open(2), 'coords')
 
 describe('a job queue', () => {
-  it('runs each job once on a worker with free capacity, and returns the result to any process', async () => {
+  it('runs each job once on a worker with free capacity, and returns the result to any process @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = ensemble.coords
     const running = { now: 0, most: 0 }
@@ -46,7 +46,7 @@ describe('a job queue', () => {
     assert.equal(await ensemble.until(a.jobs('mails').job(id).status()), undefined)
   })
 
-  it('retries a job with exponential backoff across worker changes, then dead-letters it', async () => {
+  it('retries a job with exponential backoff across worker changes, then dead-letters it @slow', async () => {
     await using ensemble = await open(4)
     const [submitter, ...others] = ensemble.coords
     const times: number[] = []
@@ -86,7 +86,7 @@ describe('a job queue', () => {
     assert.deepEqual(await ensemble.until(submitter.jobs('mails').failed()), [])
   })
 
-  it("reassigns a job when its worker's process dies, and counts the attempt as failed", async () => {
+  it("reassigns a job when its worker's process dies, and counts the attempt as failed @slow", async () => {
     await using ensemble = await open(5)
     const [submitter, a, b, c] = ensemble.coords
     const job = await ensemble.until(submitter.jobs('mails').submit('deadly'))

@@ -39,7 +39,7 @@ function decline(): never {
 }
 
 describe('a job with steps', () => {
-  test('runs each step only once, even though it suspends for an event, a child job and a three-day sleep', async (ensemble, [
+  test('runs each step only once, even though it suspends for an event, a child job and a three-day sleep @slow', async (ensemble, [
     a,
     b,
   ]) => {
@@ -67,7 +67,9 @@ describe('a job with steps', () => {
     await ensemble.until(rejectsWith('COORD_NO_NODE', job.send('approval')))
   })
 
-  test('buffers events that are sent before waitFor() is called, and delivers them in order', async (ensemble, [a]) => {
+  test('buffers events that are sent before waitFor() is called, and delivers them in order @slow', async (ensemble, [
+    a,
+  ]) => {
     const job = await ensemble.until(a.jobs('orders').submit('value'))
     for (const name of ['second', 'first']) await ensemble.until(job.send(name, name))
     await work(ensemble, a.jobs('orders'), async (_, run) => {

@@ -95,7 +95,7 @@ describe('a key-value store', () => {
       assert.ok(ensemble.now - stored <= 3 * (stored - began), `${ensemble.now - stored}, ${stored - began} virtual ms`)
     })
 
-  test('returns each large value once while another process overwrites and deletes the keys', async (store, coord, ensemble) => {
+  test('returns each large value once while another process overwrites and deletes the keys @slow', async (store, coord, ensemble) => {
     const other = (ensemble.coords.find((candidate) => candidate !== coord) as Coord<unknown>).keyValue('codes')
     const deleted: unknown[] = []
     const churn = async (own: KeyValue<unknown>, name: string): Promise<void> => {

@@ -47,7 +47,7 @@ describe('a key-value store', () => {
     assert.deepEqual((await b.keys()).sort(), keys.sort())
   })
 
-  test('rejects an oversized key or value without failing the other calls in the same batch', async (a) => {
+  test('rejects an oversized key or value without failing the other calls in the same batch @slow', async (a) => {
     const tooLarge = [a.set('k'.repeat(20_000), 1), a.get('/'.repeat(6_000)), a.set('k', 'v'.repeat(500_000))]
     const fitting = ['a', 'b', 'c'].map((key) => a.set(key, key.repeat(499_998)))
     await Promise.all([...tooLarge.map((call) => assert.rejects(call, { code: 'COORD_TOO_LARGE' })), ...fitting])
@@ -63,7 +63,7 @@ describe('a key-value store', () => {
     assert.deepEqual([[x, other].filter(Boolean), y, await b.get('y')], [[value], value, 1])
   })
 
-  test('batches concurrent add() calls into a few log entries without losing an increment', async (a, b, {
+  test('batches concurrent add() calls into a few log entries without losing an increment @slow', async (a, b, {
     coords,
   }) => {
     await a.add('n', 0)

@@ -78,7 +78,7 @@ describe('runOnce', () => {
     assert.equal(await ensemble.until(other.runOnce('k', () => {})), true)
   })
 
-  it('resolves to true for exactly one caller, even if the lock node is deleted while its holder is on a lagging follower', async () => {
+  it('resolves to true for exactly one caller, even if the lock node is deleted while its holder is on a lagging follower @slow', async () => {
     for (const deletedAfterMs of [0, 50, 150, 250]) {
       await using ensemble = await createTestEnsemble({ size: 3 })
       const [late, other] = await lateFollower(ensemble)

@@ -20,7 +20,7 @@ function countListings(client: Client<string>): { listings: number; names: numbe
 
 describe('take() on a long queue', () => {
   for (const items of [2000, 6000]) {
-    it(`reuses one page of 1,000 child names across calls when the queue has ${items} items`, async () => {
+    it(`reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
       const [a] = ensemble.coords
       await a.queue('/jobs').put('first')

@@ -46,7 +46,7 @@ const step = fc.record({
 })
 
 describe('the stored schedule state', () => {
-  it("prevents a scheduled run from starting twice, however skewed the leaders' clocks are", () => {
+  it("prevents a scheduled run from starting twice, however skewed the leaders' clocks are @slow", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
         const begun = new Set<number>()
@@ -102,7 +102,7 @@ describe('cron time calculation', () => {
   const zones = ['UTC', 'Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe']
   const expressions = ['* * * * *', '30 2 * * *', '*/7 * * * * *', '15 1,2,3 * * SUN', '30 */3 * * *']
 
-  it('finds the same occurrences searching forwards and backwards, even across daylight saving changes', () => {
+  it('finds the same occurrences searching forwards and backwards, even across daylight saving changes @slow', () => {
     const change = fc.constantFrom(
       ...['2026-03-29', '2026-10-25', '2026-03-08', '2026-11-01', '2026-04-05'].map(Date.parse),
     )

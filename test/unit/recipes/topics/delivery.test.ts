@@ -100,7 +100,7 @@ describe('a topic', () => {
     await publishAll(range(6), (number) => number % 3)
   })
 
-  it('preserves message order across topics and namespaces after the subscriber loses its session', async () => {
+  it('preserves message order across topics and namespaces after the subscriber loses its session @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
     const received = await ensemble.until(collect(follower, ['/a']))

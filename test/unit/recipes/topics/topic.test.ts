@@ -65,7 +65,7 @@ describe('a topic', () => {
     assert.equal(heard.length, 51)
   })
 
-  it("preserves each publisher's order when several processes create the topic concurrently", async () => {
+  it("preserves each publisher's order when several processes create the topic concurrently @slow", async () => {
     for (let seed = 1; seed <= 6; seed += 1) {
       await using ensemble = await createTestEnsemble({
         size: 3,

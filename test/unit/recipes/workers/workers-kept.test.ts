@@ -21,7 +21,7 @@ async function deploy(ensemble: Ensemble, old: Worker<string>, next: Promise<Wor
 }
 
 describe('a submitted task', () => {
-  it('stays with its worker when another worker joins or its worker drains', async () => {
+  it('stays with its worker when another worker joins or its worker drains @slow', async () => {
     for (const policy of ['balanced', 'capacity', 'sticky'] as const) {
       await using ensemble = await open(3, 1)
       const [a, b, c] = ensemble.coords

@@ -102,7 +102,7 @@ describe('acquiring ownership of a server endpoint when bind() fails', () => {
   }
 
   for (const code of ['EINVAL', 'EMFILE']) {
-    it(`warns once about ${code} and waits until a retry succeeds`, async () => {
+    it(`warns once about ${code} and waits until a retry succeeds @slow`, async () => {
       using warnings = capturedWarnings()
       using fault = failingBind(code)
       const claim = new SocketEndpointClaim(place(true), handlers)

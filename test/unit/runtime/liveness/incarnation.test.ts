@@ -151,7 +151,7 @@ describe('socket-based process liveness detection', () => {
     await until('nothing holds the sockets', async () => (await findingOf(sockets)) === 'dead')
   })
 
-  it("shares the main thread's sockets with later worker threads, and keeps them open after those threads exit", async () => {
+  it("shares the main thread's sockets with later worker threads, and keeps them open after those threads exit @slow", async () => {
     const { child, line } = await processes.start(`
       import { Worker } from 'node:worker_threads'
       const text = 'import(' + JSON.stringify(livesFile) + ').then(async (lives) =>' +
@@ -171,7 +171,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf(socketsFrom(life)), 'dead')
   })
 
-  it('does not treat missing, replaced, copied or unrelated socket files as proof of death', async () => {
+  it('does not treat missing, replaced, copied or unrelated socket files as proof of death @slow', async () => {
     const { child, sockets } = await startLiving()
     const { child: other, sockets: dead } = await startLiving()
     const [a, b] = sockets as [LivenessSocket, LivenessSocket]
@@ -204,7 +204,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf([a, b]), 'unseen')
   })
 
-  it('returns an inconclusive result and creates no sockets when file descriptors are exhausted', async () => {
+  it('returns an inconclusive result and creates no sockets when file descriptors are exhausted @slow', async () => {
     const { child, line } = await processes.start(live)
     await kill(child)
     const { line: told } = await processes.start(

@@ -36,7 +36,7 @@ describe('PID-file liveness detection', () => {
       })
     })
 
-  it('reports a process as dead only after it has exited', async () => {
+  it('reports a process as dead only after it has exited @slow', async () => {
     await using children = new Children()
     const child = children.add(spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1000)']))
     const found: string[] = []

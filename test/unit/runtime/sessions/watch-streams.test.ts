@@ -48,7 +48,7 @@ describe('ChangeWindow (recent change history)', () => {
     }
   })
 
-  it('does not corrupt stored changes when it reuses its buffers', () => {
+  it('does not corrupt stored changes when it reuses its buffers @slow', () => {
     const limits = { changes: 40, bytes: 60_000 }
     const size = fc.oneof(fc.nat(200), fc.constantFrom(0, 5_000, 16_384, 40_000))
     const some: fc.Arbitrary<TreeChange> = fc.record(
@@ -174,7 +174,7 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 
 describe('watch streams', () => {
-  it('bring every consumer up to date, for any consumer speed, watched path and history size', () => {
+  it('bring every consumer up to date, for any consumer speed, watched path and history size @slow', () => {
     const check = (window: number, watched: string, steps: readonly Step[]): void => {
       const fixture = new Fixture()
       const streams = streamsOf(fixture, { changes: window, bytes: 100_000 })
