@@ -68,7 +68,7 @@ describe('a clean stop with an archive', () => {
   }
 
   for (const requestMs of [10, 10_000])
-    it(`keeps the last writes if an upload of the largest size was lost, and its repetition takes ${requestMs} ms`, async () => {
+    it(`keeps the last writes if an upload of the largest size was lost, and its repetition takes ${requestMs} ms @slow`, async () => {
       await using replicas = new ArchivedReplicas()
       const replica = await loseLargestUpload(replicas, requestMs)
       await replicas.close(replica)
@@ -108,7 +108,7 @@ describe('a clean stop with an archive', () => {
       assert.ok(replicas.now - startedAt < limitMs, `close() took ${replicas.now - startedAt} ms`)
     })
 
-  it('holds off a successor while it repeats a lost upload', async () => {
+  it('holds off a successor while it repeats a lost upload @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const closing = (await loseLargestUpload(replicas, 10)).coord.close()
     await replicas.advance(200)
@@ -184,7 +184,7 @@ describe('a clean stop with an archive', () => {
       assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
     })
 
-  it('uses its whole timeoutMs to outlast an outage', async () => {
+  it('uses its whole timeoutMs to outlast an outage @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const replica = await replicas.join()
     await confirm(replicas, replica, '/first')
@@ -242,7 +242,7 @@ describe('a clean stop with an archive', () => {
     assert.deepEqual(refs, [false, true, false])
   })
 
-  it('deletes the objects of earlier short runs', async () => {
+  it('deletes the objects of earlier short runs @slow', async () => {
     await using replicas = new ArchivedReplicas()
     replicas.faultOf = (_, call) => (call === 'list' || call === 'delete' ? { requestMs: 150 } : undefined)
     for (let run = 0; run < 6; run += 1) await writeAndClose(replicas, `/${run}`)
@@ -264,7 +264,7 @@ describe('a clean stop with an archive', () => {
         }
       })
 
-  it('keeps the writes of a leader that never had access, if the last replica with access closes', async () => {
+  it('keeps the writes of a leader that never had access, if the last replica with access closes @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const [healthy, second, third] = await replicas.three()
     await confirm(replicas, healthy, '/first')

@@ -19,7 +19,7 @@ const ignore = (): void => {}
 const forever = (): Promise<never> => new Promise(ignore)
 
 describe('the archive', () => {
-  it('keeps every acknowledged write through a clean stop, but no session', async () => {
+  it('keeps every acknowledged write through a clean stop, but no session @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const all = await replicas.three()
     await replicas.until(all[1].coord.create('/plain', 1))
@@ -30,7 +30,7 @@ describe('the archive', () => {
     assert.deepEqual(next.warnings, [])
   })
 
-  it('keeps confirmed writes through a crash, drops ephemeral nodes and counts the downtime', async () => {
+  it('keeps confirmed writes through a crash, drops ephemeral nodes and counts the downtime @slow', async () => {
     await using replicas = new ArchivedReplicas()
     const all = await replicas.three()
     const { coord } = all[2]
@@ -131,7 +131,7 @@ describe('the archive', () => {
       await replicas.until(Promise.all([waiting, repeated]))
     })
 
-    it('rejects if the ensemble is replaced first', async () => {
+    it('rejects if the ensemble is replaced first @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const [leader, follower, third] = await replicas.three()
       await confirm(replicas, follower, '/first')
@@ -174,7 +174,7 @@ describe('the archive', () => {
       await assert.rejects(confirm(replicas, await replicas.join(), '/a'), { code: 'COORD_UNIMPLEMENTED' })
     })
 
-    it('never confirms an id twice', async () => {
+    it('never confirms an id twice @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const [leader, second, cutOff] = await replicas.three()
       await confirm(replicas, leader, '/first')
@@ -199,7 +199,7 @@ describe('the archive', () => {
 
   describe('jobs', () => {
     for (const effect of ['a step', 'a child', 'a last attempt'])
-      it(`start ${effect} only after its causes are archived`, async () => {
+      it(`start ${effect} only after its causes are archived @slow`, async () => {
         await using replicas = new ArchivedReplicas()
         const replica = await replicas.join()
         const { coord } = replica
@@ -228,7 +228,7 @@ describe('the archive', () => {
         assert.equal(runs, 1)
       })
 
-    it('count every crash after the first if a job crashes its replica at once', async () => {
+    it('count every crash after the first if a job crashes its replica at once @slow', async () => {
       await using replicas = new ArchivedReplicas()
       let replica = await replicas.join()
       await replicas.until(replica.coord.durably(() => replica.coord.jobs('orders').submit(1, { id: 'a' })))
@@ -372,7 +372,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/later'))
     })
 
-    it('prefers a newer archive to a survivor', async () => {
+    it('prefers a newer archive to a survivor @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const [leader, follower, survivor] = await replicas.three()
       await confirm(replicas, survivor, '/first')
@@ -386,7 +386,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, survivor, '/confirmed'))
     })
 
-    it('waits if a survivor has reached the mark, but its store has not', async () => {
+    it('waits if a survivor has reached the mark, but its store has not @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const { objects } = replicas
       const pair = [await replicas.join(), await replicas.join()] as const
@@ -405,7 +405,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/confirmed'))
     })
 
-    it("never finds another leader's epoch in the store of a deposed leader", async () => {
+    it("never finds another leader's epoch in the store of a deposed leader @slow", async () => {
       await using replicas = new ArchivedReplicas()
       const objects = replicas.objects as Map<string, Uint8Array>
       const isSlow = (process: string, name: string): boolean => process === 'r1' && name.includes('.head.')
@@ -582,7 +582,7 @@ describe('the archive', () => {
       assert.equal(await has(replicas, await replicas.join(), '/stale'), false)
     })
 
-    it('keeps the mark under a leader without the option, which never replaces the ensemble', async () => {
+    it('keeps the mark under a leader without the option, which never replaces the ensemble @slow', async () => {
       await using replicas = new ArchivedReplicas()
       const { objects } = replicas
       const archived = [await replicas.join(), await replicas.join()] as const

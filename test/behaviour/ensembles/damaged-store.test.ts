@@ -4,7 +4,7 @@ import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { followerOf, leaderFirst } from '../../support/coords.ts'
 
-describe('recovery from a damaged store', () => {
+describe('recovery from a damaged store @slow', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {
     it(`LG8: repairs the store from the peers and lets the member vote again under a new id (bit flipped at relative offset ${at})`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 21, durable: true, valueEncoding: 'utf8' })
@@ -60,7 +60,7 @@ describe('recovery from a damaged store', () => {
   })
 })
 
-describe('lost-write detection', () => {
+describe('lost-write detection @slow', () => {
   it('makes a member rejoin under a new id when its store has lost entries that it acknowledged', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 31, durable: true, valueEncoding: 'utf8' })
     const [leader, victim] = leaderFirst(ensemble.coords)

@@ -11,7 +11,7 @@ describe('detection of a crashed process by other processes on the same machine'
     [0, 0, 100],
     [3000, 3000, 3200],
   ] as const) {
-    it(`releases the crashed process's lock after crashDelayMs (${crashDelayMs ?? 'default'}), whether it was the leader or a follower`, async () => {
+    it(`releases the crashed process's lock after crashDelayMs (${crashDelayMs ?? 'default'}), whether it was the leader or a follower @slow`, async () => {
       for (const isLeader of [false, true]) {
         await using ensemble = await createTestEnsemble({ ...common, seed: 11, crashDelayMs })
         const [leader, one, other] = leaderFirst(ensemble.coords)

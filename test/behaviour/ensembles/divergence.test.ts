@@ -184,7 +184,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.deepEqual([known.has('/a'), known.has('/b'), known.has('/wrong')], [true, true, false])
   })
 
-  it('lets a member that lost its disk rejoin after the other two voters disagreed about the state', async () => {
+  it('lets a member that lost its disk rejoin after the other two voters disagreed about the state @slow', async () => {
     await using ensemble = await create(76, 3, true)
     const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)

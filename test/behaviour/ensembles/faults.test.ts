@@ -43,7 +43,7 @@ describe('an ensemble under injected faults', () => {
     assert.ok(await back.exists('/after'))
   })
 
-  it('transfers leadership to a fully connected voter, so a follower cut off from the leader keeps its session', async () => {
+  it('transfers leadership to a fully connected voter, so a follower cut off from the leader keeps its session @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 6, valueEncoding: 'utf8' })
     const [leader, cut, between] = leaderFirst(ensemble.coords)
     await ensemble.until(cut.create('/mine', undefined, { mode: 'ephemeral' }))

@@ -35,7 +35,7 @@ describe('automatic voter management', () => {
     await ensemble.until(a.create('/y'))
   })
 
-  it('limits the voters to the configured number, and replaces a failed voter with an observer', async () => {
+  it('limits the voters to the configured number, and replaces a failed voter with an observer @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 3, seed: 2 })
     const d = await ensemble.join()
     const e = await ensemble.join({ role: 'observer' })
@@ -81,7 +81,7 @@ describe('automatic voter management', () => {
 })
 
 describe('reconfigure()', () => {
-  it('demotes a voter and promotes an observer', async () => {
+  it('demotes a voter and promotes an observer @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 3, seed: 5 })
     const [a] = ensemble.coords
     const d = await ensemble.join({ name: 'd' })

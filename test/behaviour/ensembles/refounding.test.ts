@@ -27,7 +27,7 @@ async function until<T>(world: World, promise: Promise<T>): Promise<T> {
   return promise
 }
 
-describe('an ensemble whose majority has lost its data', () => {
+describe('an ensemble whose majority has lost its data @slow', () => {
   const folder = folderFor('all')
 
   it('VO5: can be restored from the most up-to-date survivor, with a new cluster id and larger fencing tokens', async () => {
@@ -94,7 +94,7 @@ describe('an ensemble whose majority has lost its data', () => {
   })
 })
 
-describe('bootstrapping from a backup with restoreFrom', () => {
+describe('bootstrapping from a backup with restoreFrom @slow', () => {
   const folder = folderFor('all')
   let file: string
   before(async () => {

@@ -10,7 +10,7 @@ const observe = <S extends number, V>(ensemble: TestEnsemble<S, V>, count: numbe
 const rolesSeenBy = ({ member }: Coord): string => member.members.map(({ role }) => role).join(' ')
 
 describe('observers (non-voting members)', () => {
-  it('connect only to voters and do not report each other as unreachable', async () => {
+  it('connect only to voters and do not report each other as unreachable @slow', async () => {
     await countingLinks(async (links) => {
       await using ensemble = await createTestEnsemble({ size: 3, voters: 3 })
       const observers = await observe(ensemble, 8)

@@ -79,7 +79,7 @@ describe('a session takeover', () => {
     await passOn(ensemble, moved, first, leader)
   })
 
-  it('does not complete until a stalled previous owner has lost the session', async () => {
+  it('does not complete until a stalled previous owner has lost the session @slow', async () => {
     const { ensemble, leader, a, b, first, attach } = await holding(3)
     ensemble.pause(a, 20_000)
     const { value: moved } = await watched(ensemble, b.openSession({ attach }), () => false)

@@ -13,7 +13,7 @@ async function five(replicas: Replicas): Promise<[Replica, Replica, Replica, Rep
   return [...all]
 }
 
-describe('the voters of an ensemble with a bootstrap lease', () => {
+describe('the voters of an ensemble with a bootstrap lease @slow', () => {
   for (const [silently, pauseMs] of [
     [false, 1500],
     [true, 4000],

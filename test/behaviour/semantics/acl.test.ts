@@ -135,7 +135,7 @@ describe('ACLs', () => {
     for (const address of ['10.1.2.3', '2001:db9::5', undefined]) assert.ok(!(await mayRead(address, '/v6')))
   })
 
-  it('AC-5: a session can have several identities, and the client restores them after session loss', async () => {
+  it('AC-5: a session can have several identities, and the client restores them after session loss @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
     await ensemble.until(leader.create('/bob', 'b', { acl: [bob] }))

@@ -137,7 +137,7 @@ describe('node expiry', () => {
     assert.ok(member.lastZxid > reaped)
   })
 
-  it('CT-5, differs: TTLs use the replicated clock, so neither a wall clock jump nor a failover expires a node early', async () => {
+  it('CT-5, differs: TTLs use the replicated clock, so neither a wall clock jump nor a failover expires a node early @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, ...often })
     const { leader } = ensemble
     await leader.create('/t', undefined, { mode: 'persistent-ttl', ttlMs: 60_000 })

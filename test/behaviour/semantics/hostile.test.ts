@@ -160,7 +160,7 @@ describe('input validation', () => {
 describe('a session', () => {
   const { session } = defaultLimits
 
-  it('reject calls with COORD_THROTTLED when a session, or a member as a whole, has too many outstanding calls', async () => {
+  it('reject calls with COORD_THROTTLED when a session, or a member as a whole, has too many outstanding calls @slow', async () => {
     const limits = { session: { ...session, outstandingCallsMax: 5, allOutstandingCallsMax: 8 } }
     await using ensemble = await Ensemble.start({ size: 3, limits })
     const { follower } = ensemble

@@ -131,7 +131,7 @@ describe('a log entry with many changes', () => {
     await watch.close()
   })
 
-  it('deletes all ephemeral nodes of a closing session atomically', async () => {
+  it('deletes all ephemeral nodes of a closing session atomically @slow', async () => {
     await using ensemble = await start(3)
     const session = await ensemble.until(openSession(ensemble.follower))
     const mine = names.map((name) => session.create(`/t/mine-${name}`, undefined, { mode: 'ephemeral' }))

@@ -63,7 +63,7 @@ describe('sessions', () => {
     assert.ok(goneAt - cutAt <= 10_200, `after ${goneAt - cutAt} ms`)
   })
 
-  it('SE-4: a new leader grants every session its full timeout', async () => {
+  it('SE-4: a new leader grants every session its full timeout @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 5, join: { sessionTimeoutMs: 6_000 } })
     const { leader, follower } = ensemble
     const other = ensemble.coords.find((coord) => coord !== leader && coord !== follower)

@@ -178,7 +178,7 @@ describe('a watch stream', () => {
     assert.equal((await follower.getData('/n')).data, '29')
   })
 
-  it('resumes in a client’s next session without missing an event', async () => {
+  it('resumes in a client’s next session without missing an event @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
     await ensemble.until(follower.create('/n'))

@@ -277,7 +277,7 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['suspended', 'connected'])
   })
 
-  it('WA-9: a client restores its one-shot watches after session loss, and each watch fires if it missed a change', async () => {
+  it('WA-9: a client restores its one-shot watches after session loss, and each watch fires if it missed a change @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
     for (const path of ['/set', '/deleted', '/anew', '/same', '/parent', '/quiet']) await leader.create(path)
@@ -321,7 +321,7 @@ describe('watches', () => {
     ])
   })
 
-  it('WA-10, differs: a live session loses no events, but persistent watches miss changes while the session is lost', async () => {
+  it('WA-10, differs: a live session loses no events, but persistent watches miss changes while the session is lost @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 30_000 } })
     const { leader, follower } = ensemble
     await follower.addWatch('/n', 'persistent', heard.by('P'))

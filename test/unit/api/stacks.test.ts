@@ -112,7 +112,7 @@ describe('error stack traces', () => {
     }
   })
 
-  it('include the calling function for join failures and snapshot file errors', async () => {
+  it('include the calling function for join failures and snapshot file errors @slow', async () => {
     using folder = new TempFolder()
     const missing = await ofApplication(() => joinEnsemble({ restoreFrom: folder.at('missing') }))
     assert.equal(missing.code, 'COORD_SNAPSHOT_FAILED')

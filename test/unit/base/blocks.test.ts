@@ -11,7 +11,7 @@ interface Thing {
 }
 
 describe('the block allocator', () => {
-  it('never overwrites a live allocation under random allocations and releases', () => {
+  it('never overwrites a live allocation under random allocations and releases @slow', () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.record({ put: fc.oneof(fc.nat(40), fc.constantFrom(0, 64, 256, 257, 1000)) }) },
       { weight: 2, arbitrary: fc.record({ drop: fc.nat(8) }) },

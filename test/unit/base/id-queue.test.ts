@@ -4,7 +4,7 @@ import { describe, it } from 'mocha'
 import { IdQueue } from '../../../lib/base/id-queue.ts'
 
 describe('IdQueue', () => {
-  it('behaves like a Map', () => {
+  it('behaves like a Map @slow', () => {
     const step = fc.oneof(
       fc.record({ add: fc.constantFrom(1, 1, 1, 1, 2, 5) }),
       fc.record({ take: fc.nat(40) }),

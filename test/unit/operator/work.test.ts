@@ -204,7 +204,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     assert.equal((await ensemble.until(mails.counts())).waiting, 1)
   })
 
-  it('supports remove, retry, cancel, drain and rollback actions', async () => {
+  it('supports remove, retry, cancel, drain and rollback actions @slow', async () => {
     const change = (path: string, action: WorkAction, id?: string): Promise<number> =>
       ensemble.until(operator.changeWork(path, action, { id }))
     const mails = b.queue('/mails')

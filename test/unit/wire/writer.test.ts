@@ -62,7 +62,7 @@ const list = fc.array(leaf, { maxLength: 40 })
 const plain: fc.Arbitrary<Plain> = fc.oneof(leaf, list, fc.array(fc.oneof(leaf, list), { maxLength: 300 }))
 
 describe('the CBOR writer', () => {
-  it('produces the same bytes as cbor-x', () => {
+  it('produces the same bytes as cbor-x @slow', () => {
     const writer = new Writer()
     fc.assert(
       fc.property(plain, (value) => {

@@ -177,7 +177,7 @@ describe('the job dispatcher', () => {
     assert.deepEqual(queue.complete(4), ['first', 'plain', 'second', 'delayed'])
   })
 
-  it('indexes a backlog of due jobs over several event-loop turns, even after a snapshot restore', () => {
+  it('indexes a backlog of due jobs over several event-loop turns, even after a snapshot restore @slow', () => {
     for (const isRestored of [false, true]) {
       const queue = new Queue()
       queue.jobs({ add: Array.from({ length: 1000 }, (_, n) => submission(`${n}`, { delayMs: 100, group: `${n}` })) })

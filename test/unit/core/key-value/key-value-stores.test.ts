@@ -143,7 +143,7 @@ describe('the keyValue operation', () => {
     assert.deepEqual(namesIn(fixture), [])
   })
 
-  it('deletes keys in lexicographic order when it clears a store', () => {
+  it('deletes keys in lexicographic order when it clears a store @slow', () => {
     const fixture = withStore()
     const names = Array.from({ length: 2_000 }, (_, index) => `${(index * 7919) % 2_000}`)
     for (const name of names) run(fixture, set(name, '1'))
@@ -164,7 +164,7 @@ describe('the keyValue operation', () => {
     assert.deepEqual(run(fixture, set('too-long', '1'), set('shorter', '1')), ['full', 'applied'])
   })
 
-  it("keeps a store's byte count exact through ordinary writes, rollbacks and restores", () => {
+  it("keeps a store's byte count exact through ordinary writes, rollbacks and restores @slow", () => {
     const [fixture, random] = [withStore(), new Random(1, 'bytes')]
     for (let step = 0; step < 600; step += 1) {
       const name = `k${Math.floor(random.random() * 12)}`

@@ -135,7 +135,7 @@ describe('the in-memory replication log', () => {
     assert.equal(log.clockMs, 0)
   })
 
-  it('copies applied batches from network frames into reusable memory blocks', () => {
+  it('copies applied batches from network frames into reusable memory blocks @slow', () => {
     const log = new Log(zxidZero, { entries: 10, bytes: 0x1_0000 })
     const frame = new Uint8Array(2000)
     const at = (bytes: Uint8Array): EncodedBatch => ({ bytes, at, read: () => assert.fail('nobody asked') })

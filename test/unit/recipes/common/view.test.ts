@@ -131,7 +131,7 @@ describe('a local cache that is kept up to date by watches', () => {
     assert.equal(warnings.length, 1)
   })
 
-  it('catches up on missed updates, creations and deletions once another client restores its read permission', async () => {
+  it('catches up on missed updates, creations and deletions once another client restores its read permission @slow', async () => {
     await using ensemble = await open()
     const [admin, reader] = ensemble.coords
     await ensemble.until(admin.addAuth('digest', 'ops:password'))

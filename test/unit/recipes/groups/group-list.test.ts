@@ -75,7 +75,7 @@ describe('several watchers of one group in a process', () => {
     }
   })
 
-  it('all recover the full member list after a partition expires their session', async () => {
+  it('all recover the full member list after a partition expires their session @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
     const [a, b, c] = ensemble.coords
     const group = b.group('/group')

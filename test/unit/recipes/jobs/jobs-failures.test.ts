@@ -19,7 +19,7 @@ const kinds = {
 }
 
 for (const [kind, queueOf] of Object.entries(kinds))
-  describe(`a ${kind} worker`, () => {
+  describe(`a ${kind} worker @slow`, () => {
     for (const attempts of [1, 2])
       it(`emits one failed event for a crash and for each error, with attempts: ${attempts}`, async () => {
         await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', seed: 1 })

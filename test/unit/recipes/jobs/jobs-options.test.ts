@@ -38,7 +38,7 @@ async function recorder(
 const test = testWith(() => open(1), 'coords')
 
 describe('a custom job id', () => {
-  it('deduplicates submissions while the job is waiting or running, and afterwards for the idKeptMs retention time', async () => {
+  it('deduplicates submissions while the job is waiting or running, and afterwards for the idKeptMs retention time @slow', async () => {
     await using ensemble = await open(2)
     const [a, b] = ensemble.coords
     const first = await submit(ensemble, a, 1, { id: 'mail 7/a' })
@@ -123,7 +123,7 @@ describe('job ordering', () => {
     assert.equal(begun.at(-1), 'later')
   })
 
-  it('honours delays across worker changes and clock skew', async () => {
+  it('honours delays across worker changes and clock skew @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = leaderFirst(ensemble.coords)
     await submit(ensemble, a, 'soon', { delayMs: 60_000 })
@@ -149,7 +149,7 @@ describe('job ordering', () => {
 })
 
 describe('job queue limit enforcement', () => {
-  it('caps concurrency across all processes, both in total and per group', async () => {
+  it('caps concurrency across all processes, both in total and per group @slow', async () => {
     await using ensemble = await open(3)
     const running = new Map<string, number>()
     const most = new Map<string, number>()
@@ -215,7 +215,7 @@ describe('job queue limit enforcement', () => {
   })
 })
 
-describe('pausing a job queue', () => {
+describe('pausing a job queue @slow', () => {
   it('stops all processes from starting jobs until the queue is resumed', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = leaderFirst(ensemble.coords)

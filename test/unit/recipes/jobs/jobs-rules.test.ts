@@ -93,7 +93,7 @@ describe('a job queue with an ACL', () => {
 })
 
 describe("recording a job's completion", () => {
-  test('does not require permission to submit jobs', async (ensemble, [a, b]) => {
+  test('does not require permission to submit jobs @slow', async (ensemble, [a, b]) => {
     await ensemble.until(work(a.jobs('mails'), () => ensemble.sleep(1000)))
     const job = await ensemble.until(b.jobs('mails').submit(1))
     await ensemble.until(b.setAcl('/jobs/mails/items', [{ scheme: 'world', id: 'anyone', permissions: 'r' }]))
@@ -134,7 +134,7 @@ describe("recording a job's completion", () => {
   })
 })
 
-describe('a job queue over its quota', () => {
+describe('a job queue over its quota @slow', () => {
   test('still allows workers to start, and allows cancel, retry and pause', async (ensemble, [a, b]) => {
     const jobs = a.jobs('mails')
     const before = await ensemble.until(work(jobs, failIfBad, { attempts: 1 }))
@@ -224,7 +224,7 @@ describe('retrying through a job handle', () => {
   })
 })
 
-describe('worker crash handling', () => {
+describe('worker crash handling @slow', () => {
   test('does not count an attempt for jobs that the crashed worker never started', async (ensemble) => {
     const [alive, dead] = leaderFirst(ensemble.coords)
     const attempts: number[] = []
@@ -275,7 +275,7 @@ describe('job input validation', () => {
     assert.equal(await ensemble.until(job.tryCancel()), true)
   })
 
-  test('uses the default backoff if retryInMs is not a duration', async (ensemble, [a]) => {
+  test('uses the default backoff if retryInMs is not a duration @slow', async (ensemble, [a]) => {
     for (const [index, retryInMs] of [Number.NaN, -1, '5', Number.NEGATIVE_INFINITY].entries()) {
       let runs = 0
       const fail = (_: unknown, run: JobRun): never => {

@@ -37,7 +37,7 @@ describe('a job queue under adverse conditions', () => {
     }
   })
 
-  it('cancels a job that reports progress continuously', async () => {
+  it('cancels a job that reports progress continuously @slow', async () => {
     await using ensemble = await open(3)
     const [a, b, c] = ensemble.coords
     const begun: unknown[] = []

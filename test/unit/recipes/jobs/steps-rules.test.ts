@@ -454,7 +454,9 @@ describe('the result of a step', () => {
 
 describe('the result of a child job', () => {
   for (const isAwaited of [false, true])
-    test(`is not held up by 20 old children that are ${isAwaited ? 'also' : 'not'} awaited`, async (ensemble, [a]) => {
+    test(`is not held up by 20 old children that are ${isAwaited ? 'also' : 'not'} awaited @slow`, async (ensemble, [
+      a,
+    ]) => {
       await ensemble.until(a.jobs('parcels').work(() => ensemble.sleep(300)))
       let receivedAt = Number.POSITIVE_INFINITY
       await start(ensemble, async (_, run) => {
@@ -472,7 +474,7 @@ describe('the result of a child job', () => {
     })
 })
 
-describe('a loop of short waits', () => {
+describe('a loop of short waits @slow', () => {
   test('is replayed only in its first rounds, whatever timeoutMs is @slow', async (ensemble, [a]) => {
     await ensemble.until(a.jobs('parcels').work(() => ensemble.sleep(300)))
     let runs = 0

@@ -123,7 +123,9 @@ describe('a job with steps', () => {
     assert.ok(Math.abs(((await ensemble.until(job.result())) as number) - startedAt - 10_000) < 100)
   })
 
-  test("counts attempts per step, and throws a step's error only after its last attempt", async (ensemble, [a]) => {
+  test("counts attempts per step, and throws a step's error only after its last attempt @slow", async (ensemble, [
+    a,
+  ]) => {
     const calls: string[] = []
     const job = await start(
       ensemble,
@@ -138,7 +140,9 @@ describe('a job with steps', () => {
     assert.deepEqual(calls, ['flaky', 'flaky', 'broken', 'broken'])
   })
 
-  test('resumes from the failed step after retry(), even if that step is in a child job', async (ensemble, [a]) => {
+  test('resumes from the failed step after retry(), even if that step is in a child job @slow', async (ensemble, [
+    a,
+  ]) => {
     const calls: string[] = []
     await work(ensemble, a.jobs('parcels'), async (_, run) => {
       await run.step('pack', () => calls.push('pack'))
@@ -155,7 +159,7 @@ describe('a job with steps', () => {
     assert.deepEqual(calls, ['charge', 'pack', 'ship', 'ship'])
   })
 
-  test('does not rerun a failed step after retry() if a compensating step has already started', async (ensemble, [
+  test('does not rerun a failed step after retry() if a compensating step has already started @slow', async (ensemble, [
     a,
   ]) => {
     const calls: string[] = []
@@ -184,7 +188,7 @@ describe('a job with steps', () => {
     assert.equal(await historiesIn(ensemble, a), 1)
   })
 
-  test("does not share steps with a dead letter that has the same id, and keeps the dead letter's steps for retry()", async (ensemble, [
+  test("does not share steps with a dead letter that has the same id, and keeps the dead letter's steps for retry() @slow", async (ensemble, [
     a,
   ]) => {
     const charged: unknown[] = []
@@ -238,14 +242,14 @@ describe('a job with steps', () => {
     assert.equal(await ensemble.until(job.result()), 'checked')
   })
 
-  test('emits a warning if its handler returns after the job was suspended', async (ensemble, [a]) => {
+  test('emits a warning if its handler returns after the job was suspended @slow', async (ensemble, [a]) => {
     const warnings = await warningsDuring(async () => {
       await start(ensemble, a.jobs('orders'), (_, run) => Promise.race([run.waitFor('never'), ensemble.sleep(50)]))
     })
     assert.match(`${warnings[0]?.message}`, /returned after it was suspended/)
   })
 
-  test('runs every step twice with the same idempotency key when wrapped in the withCrashes() test helper', async (ensemble, [
+  test('runs every step twice with the same idempotency key when wrapped in the withCrashes() test helper @slow', async (ensemble, [
     a,
   ]) => {
     const keys: string[] = []
@@ -398,7 +402,9 @@ describe('a parent job', () => {
       assert.match(String(await ensemble.until(job.result(), 1000)), /cancelled, replaced or deleted/)
     })
 
-  test('reuses the result of a child job that finished while the parent was dead-lettered', async (ensemble, [a]) => {
+  test('reuses the result of a child job that finished while the parent was dead-lettered @slow', async (ensemble, [
+    a,
+  ]) => {
     let calls = 0
     await work(ensemble, a.jobs('parcels'), () => ensemble.sleep(1000).then(() => ++calls))
     const fn: JobFunction = (_, run) =>

@@ -41,7 +41,7 @@ const takes: Readonly<Record<string, (coord: Coord, path: string, signal: AbortS
 
 describe('an acquisition that is aborted at any point', () => {
   for (const [name, take] of Object.entries(takes))
-    it(`leaves no node behind that would block other callers: ${name}`, async () => {
+    it(`leaves no node behind that would block other callers: ${name} @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 5, max: 5 } })
       const coord = ensemble.coords.find(({ member }) => member.role !== 'leader') as Coord
       let given = 0

@@ -5,7 +5,7 @@ import { testWith } from '../../../support/with-fixture.ts'
 
 const test = testWith(() => createTestEnsemble({ size: 3, valueEncoding: 'utf8' }), 'coords')
 
-describe('a delayed queue item', () => {
+describe('a delayed queue item @slow', () => {
   test('is delivered to a waiting consumer as soon as it is due, and not earlier @slow', async (ensemble, [a, b]) => {
     const began = ensemble.now
     const taken: unknown[] = []

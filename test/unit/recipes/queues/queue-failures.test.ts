@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 describe('the failures of a queue item', () => {
-  it('count releases and crashes, but not shutdowns', async () => {
+  it('count releases and crashes, but not shutdowns @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 7, valueEncoding: 'json', seed: 1 })
     const [a, crashing, closing, draining] = ensemble.coords
     await ensemble.until(a.queue('/mails').put('ann'))

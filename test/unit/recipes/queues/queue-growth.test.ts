@@ -18,7 +18,7 @@ function countListings(client: Client<string>): { listings: number; names: numbe
   return counts
 }
 
-describe('take() on a long queue', () => {
+describe('take() on a long queue @slow', () => {
   for (const items of [2000, 6000]) {
     it(`reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })

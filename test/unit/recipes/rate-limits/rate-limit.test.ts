@@ -10,7 +10,7 @@ const test = testWith(() => createTestEnsemble({ size: 3 }), 'coords')
 describe('a rate limit', () => {
   rateLimitCases((coord, name, options) => coord.rateLimit(name, options))
 
-  test('counts the permits of all processes, per key', async (ensemble) => {
+  test('counts the permits of all processes, per key @slow', async (ensemble) => {
     const answers: boolean[] = []
     for (let index = 0; index < 9; index += 1) {
       const coord = ensemble.coords[index % 3] as (typeof ensemble.coords)[0]

@@ -32,7 +32,7 @@ describe('the cost of a topic', () => {
     assert.ok(ensemble.now - began < 20, `${ensemble.now - began} virtual ms`)
   })
 
-  it('does not depend on the number of idle subscriptions, and needs few pulls', async () => {
+  it('does not depend on the number of idle subscriptions, and needs few pulls @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const [coord] = ensemble.coords
     const received: unknown[] = []

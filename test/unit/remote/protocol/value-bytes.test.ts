@@ -61,7 +61,7 @@ describe('the CBOR value codec', () => {
     assert.throws(() => decodeValue(bytes), { code: 'COORD_PROTOCOL' })
   })
 
-  it('returns a value or throws COORD_PROTOCOL for arbitrary input', () => {
+  it('returns a value or throws COORD_PROTOCOL for arbitrary input @slow', () => {
     const random = new Random(1, 'value bytes')
     const message = encodeValue(values.slice(0, 5))
     for (let round = 0; round < 4_000; round += 1) {

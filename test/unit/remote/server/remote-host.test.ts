@@ -25,7 +25,7 @@ function connectorOf(host: RemoteHost, { clock }: Coord['hosting']) {
   }
 }
 
-describe('RemoteHost', () => {
+describe('RemoteHost @slow', () => {
   it('enforces the session limit, and accepts the next client after a session has ended', async () => {
     await using coord = await joinEnsemble()
     const host = new RemoteHost(coord.hosting, { ...defaultServedLimits, sessionsMax: 1 })

@@ -77,7 +77,7 @@ describe('acquiring exclusive ownership of a server endpoint', () => {
   })
 })
 
-describe('acquiring ownership of a server endpoint when bind() fails', () => {
+describe('acquiring ownership of a server endpoint when bind() fails @slow', () => {
   /** Fails the binds of claims, and resolves `retried` at the third attempt. */
   function failingBind(code: string): Disposable & { readonly retried: Promise<string> } {
     let attempts = 0

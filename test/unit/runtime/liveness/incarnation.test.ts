@@ -85,7 +85,7 @@ describe('socket-based process liveness detection', () => {
     })
   }
 
-  it("deletes a process's sockets on exit unless a session still refers to the process", async () => {
+  it("deletes a process's sockets on exit unless a session still refers to the process @slow", async () => {
     for (const [change, left] of [
       ['', 0],
       ['lives.countIncarnationUsers(1); ', 2],
@@ -97,7 +97,7 @@ describe('socket-based process liveness detection', () => {
     }
   })
 
-  it('does not report a process paused by SIGSTOP as dead, even if its listen backlog is full', async () => {
+  it('does not report a process paused by SIGSTOP as dead, even if its listen backlog is full @slow', async () => {
     const { child, sockets } = await startLiving()
     child.kill('SIGSTOP')
     assert.equal(await findingOf(sockets), 'alive')
@@ -124,7 +124,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf(socketsFrom(line)), 'unseen')
   })
 
-  it("supports more watchers than the socket's connection limit", async () => {
+  it("supports more watchers than the socket's connection limit @slow", async () => {
     const { child, sockets } = await startLiving()
     const clock = new SystemClock()
     const found = Array.from({ length: 40 }, () => [] as string[])
@@ -135,7 +135,7 @@ describe('socket-based process liveness detection', () => {
     for (const stop of watches) stop()
   })
 
-  it('reports a process as alive while a child that inherited its sockets is running', async () => {
+  it('reports a process as alive while a child that inherited its sockets is running @slow', async () => {
     const { child, line } = await processes.start(`
       import { spawn } from 'node:child_process'
       ${noteServers}

@@ -19,7 +19,7 @@ describe('the sweep of liveness files', () => {
   const files = (isStale: () => boolean) => ({ directory: folder.path, prefix: 'life-', isStale })
   const allDead = () => files(() => true)
 
-  it('keeps the sockets of a dead process for a week, and those of a running process forever', async function () {
+  it('keeps the sockets of a dead process for a week, and those of a running process forever @slow', async function () {
     if (!supportsLivenessSockets(livenessDirectory)) this.skip()
     using processes = new LivingProcesses()
     async function start() {

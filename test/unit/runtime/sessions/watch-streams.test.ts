@@ -241,7 +241,7 @@ describe('watch streams', () => {
     assert.equal(consumer.known.get('/own'), 'new')
   })
 
-  it('send a large initial tree in batches without missing concurrent changes', () => {
+  it('send a large initial tree in batches without missing concurrent changes @slow', () => {
     const nodes = 700
     const name = (index: number): string => `/a/n${`${index}`.padStart(3, '0')}`
     const touch = fc.tuple(fc.nat(nodes + 20), fc.constantFrom('set' as const, 'delete' as const, 'create' as const))
