@@ -1,7 +1,9 @@
 /** Supervises the worker process. A seed that does not finish is an error, never a kill: a slow machine proves nothing. */
-import { type ChildProcess, fork } from 'node:child_process'
+import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { Failure } from '../core/failure.ts'
+import { Copy } from './copy.ts'
+import type { Mutant } from './mutant.ts'
 import type { Job, Report } from './worker.ts'
 
 export interface Kill extends Failure {
@@ -17,12 +19,14 @@ export interface Outcome {
 const hangMs = 300_000
 
 export class Bench {
-  #child: ChildProcess | undefined
+  readonly #copy = new Copy()
 
-  /** Runs a job to completion. A bench runs its jobs sequentially in one process. */
-  run(job: Job): Promise<Outcome> {
+  /** Runs a job to completion. A bench runs one job at a time, each in a new process. */
+  run(mutant: Mutant, options: Omit<Job, 'id' | 'folder'>): Promise<Outcome> {
+    this.#copy.apply(mutant)
+    const job: Job = { ...options, id: mutant.id, folder: this.#copy.folder }
     return new Promise((resolve, reject) => {
-      const child = this.#process()
+      const child = fork(fileURLToPath(new URL('worker.ts', import.meta.url)), { execArgv: ['--import', 'tsx'] })
       const kills: Kill[] = []
       let seeds = 0
       let timer: NodeJS.Timeout
@@ -30,11 +34,11 @@ export class Bench {
         clearTimeout(timer)
         child.off('message', onReport)
         child.off('exit', onExit)
+        child.kill('SIGKILL')
         end()
       }
       const onHang = (): void => {
         finish(() => reject(new Error(`${job.id}: seed ${job.seeds[seeds]} did not finish within ${hangMs} ms`)))
-        this.close()
       }
       const onExit = (): void => finish(() => reject(new Error(`the worker of ${job.id} ended`)))
       const onReport = (report: Report): void => {
@@ -55,12 +59,6 @@ export class Bench {
   }
 
   close(): void {
-    this.#child?.kill('SIGKILL')
-    this.#child = undefined
-  }
-
-  #process(): ChildProcess {
-    this.#child ??= fork(fileURLToPath(new URL('worker.ts', import.meta.url)), { execArgv: ['--import', 'tsx'] })
-    return this.#child
+    this.#copy.remove()
   }
 }

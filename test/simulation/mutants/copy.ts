@@ -1,4 +1,4 @@
-/** Creates mutated copies of the sources in a temporary directory. */
+/** Applies mutants to a copy of the sources in a temporary directory. */
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -33,27 +33,28 @@ export function changedFiles({ id, edits }: Mutant, folder: string = root): Map<
   return texts
 }
 
-/** A snapshot of the sources, from which a mutated copy is made for each mutant. */
-export class Copies {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'embedded-coord-mutants-'))
-  readonly #original = join(this.#folder, 'none')
+/** A snapshot of the sources. All mutants use the same directory, because tsx caches compiled files by their path. */
+export class Copy {
+  readonly folder = mkdtempSync(join(tmpdir(), 'embedded-coord-mutants-'))
+  readonly #originals = new Map<string, Buffer>()
 
   constructor() {
-    for (const part of parts) cpSync(join(root, part), join(this.#original, part), { recursive: true })
-    symlinkSync(join(root, 'node_modules'), join(this.#folder, 'node_modules'), 'dir')
+    for (const part of parts) cpSync(join(root, part), join(this.folder, part), { recursive: true })
+    symlinkSync(join(root, 'node_modules'), join(this.folder, 'node_modules'), 'dir')
   }
 
-  /** Creates the mutant's copy and returns its directory. */
-  make(mutant: Mutant): string {
-    const texts = changedFiles(mutant, this.#original)
-    const folder = join(this.#folder, mutant.id)
-    if (folder === this.#original) return folder
-    cpSync(this.#original, folder, { recursive: true })
-    for (const [file, text] of texts) writeFileSync(join(folder, file), text)
-    return folder
+  /** Reverts the previous mutant, and applies this one. */
+  apply(mutant: Mutant): void {
+    for (const [path, original] of this.#originals) writeFileSync(path, original)
+    this.#originals.clear()
+    for (const [file, text] of changedFiles(mutant, this.folder)) {
+      const path = join(this.folder, file)
+      this.#originals.set(path, readFileSync(path))
+      writeFileSync(path, text)
+    }
   }
 
   remove(): void {
-    rmSync(this.#folder, { recursive: true, force: true })
+    rmSync(this.folder, { recursive: true, force: true })
   }
 }

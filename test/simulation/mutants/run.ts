@@ -17,7 +17,6 @@ import { partOf } from '../../support/parts.ts'
 import { invariantNames } from '../core/invariants/index.ts'
 import { scenarios } from '../core/scenarios/index.ts'
 import { Bench, type Outcome } from './bench.ts'
-import { Copies } from './copy.ts'
 import type { Mutant } from './mutant.ts'
 import { type RecordedKill, readRecord, writeRecord } from './record.ts'
 import { controls, coreMutants, scenarioMutants, worldMutants } from './table.ts'
@@ -49,11 +48,11 @@ const record: Record<string, readonly RecordedKill[]> = { ...readRecord() }
 /** The number of killing seeds to record per mutant. Later changes to the core may invalidate some of them. */
 const killsWanted = Number(values.kills)
 const controlSeeds = values.replay ? 15 : 100
-const copies = new Copies()
 let failures = 0
 let survivors = 0
 
 const range = (first: number, count: number): number[] => Array.from({ length: count }, (_, index) => first + index)
+const benches = range(1, Number(values.jobs)).map(() => new Bench())
 const start = Number(values.start)
 const limitOf = ({ seedsMax }: Mutant): number => Number(values.seeds ?? seedsMax ?? 1000)
 
@@ -70,15 +69,10 @@ function seedsOf(mutant: Mutant): number[] {
 
 async function eachOf<T>(items: readonly T[], work: (bench: Bench, item: T) => Promise<void>): Promise<void> {
   const queue = [...items]
-  const loop = async (): Promise<void> => {
-    const bench = new Bench()
-    try {
-      for (let item = queue.shift(); item !== undefined; item = queue.shift()) await work(bench, item)
-    } finally {
-      bench.close()
-    }
+  const loop = async (bench: Bench): Promise<void> => {
+    for (let item = queue.shift(); item !== undefined; item = queue.shift()) await work(bench, item)
   }
-  await Promise.all(range(1, Number(values.jobs)).map(loop))
+  await Promise.all(benches.map(loop))
 }
 
 interface Place {
@@ -90,11 +84,10 @@ interface Place {
 let killed = 0
 
 async function tryMutant(bench: Bench, mutant: Mutant): Promise<void> {
-  const folder = copies.make(mutant)
   const seeds = seedsOf(mutant)
   const kills = values.replay ? 1 : killsWanted
-  const { id, in: where, scenario, needs } = mutant
-  const outcome = await bench.run({ id, folder, seeds, kills, in: where, scenario, needs })
+  const { in: where, scenario, needs } = mutant
+  const outcome = await bench.run(mutant, { seeds, kills, in: where, scenario, needs })
   const found = outcome.kills.filter(({ check }) => isCheck(check))
   const [first] = found
   const name = `${mutant.id.padEnd(5)} ${mutant.title}`
@@ -121,9 +114,8 @@ async function tryMutant(bench: Bench, mutant: Mutant): Promise<void> {
 const isOfNoName = (message: string): boolean => /\b\S+ is not defined/.test(message)
 
 async function tryHarmless(bench: Bench, mutant: Mutant): Promise<void> {
-  const folder = copies.make(mutant)
   const seeds = range(start, Number(values.seeds ?? controlSeeds))
-  report(mutant, await bench.run({ id: mutant.id, folder, seeds, kills: 1 }))
+  report(mutant, await bench.run(mutant, { seeds, kills: 1 }))
 }
 
 /** Reports the outcome of a run that is expected to pass. */
@@ -151,17 +143,16 @@ function recordedPlaces(): Place[] {
 
 async function trySourcesAsTheyAre(bench: Bench, { mutant, seeds }: Place): Promise<void> {
   const none: Mutant = { id: 'none', title: 'the sources as they are', edits: [] }
-  const job = { in: mutant.in, scenario: mutant.scenario, id: none.id, folder: copies.make(none), seeds: [...seeds] }
-  report(none, await bench.run({ ...job, kills: 1 }))
+  const job = { in: mutant.in, scenario: mutant.scenario, seeds: [...seeds] }
+  report(none, await bench.run(none, { ...job, kills: 1 }))
 }
 
 /** Verifies that every scenario that lists the mutant fails when the mutant is applied. */
 async function tryScenarios(bench: Bench, mutant: Mutant): Promise<void> {
   const titles = scenarios.filter(({ mutants: ids }) => ids?.includes(mutant.id)).map(({ title }) => title)
   if (titles.length === 0) return
-  const folder = copies.make(mutant)
   const seeds = range(0, titles.length)
-  const { kills } = await bench.run({ id: mutant.id, folder, seeds, kills: titles.length, scenarios: titles })
+  const { kills } = await bench.run(mutant, { seeds, kills: titles.length, scenarios: titles })
   for (const [index, title] of titles.entries()) {
     const kill = kills.find(({ seed, check }) => seed === index && isCheck(check))
     if (kill === undefined) failures += 1
@@ -184,7 +175,7 @@ try {
   await eachOf(harmless, tryHarmless)
   await eachOf(recordedPlaces(), trySourcesAsTheyAre)
 } finally {
-  copies.remove()
+  for (const bench of benches) bench.close()
 }
 if (!values.replay && mutants.length > 0) {
   writeRecord(record, all)

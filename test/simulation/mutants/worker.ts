@@ -1,5 +1,5 @@
 /**
- * A worker process that runs seeds against copies of the sources. It reports after each seed, so the parent can tell
+ * A worker process that runs seeds against a copy of the sources. It reports after each seed, so the parent can tell
  * which seed hangs. It exits when the parent disconnects.
  */
 import '../../support/plain-assert.ts'
