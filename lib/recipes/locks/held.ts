@@ -199,8 +199,8 @@ export class Held {
   }
 
   /** @internal Counts a callback that starts (1) or settles (-1). A lost session waits for its running callbacks. */
-  countCallback(kind: 'locks' | 'runs', change: 1 | -1): void {
-    this.#session.callbacks[kind] += change
+  countCallback(change: 1 | -1): void {
+    this.#session.callbacks.running += change
   }
 
   /** @internal Ends ownership so that another process can take over. */
@@ -272,11 +272,11 @@ export class Lock extends Held implements AsyncDisposable {
     this.#work = new Promise((resolve) => {
       done = resolve
     })
-    this.countCallback('locks', 1)
+    this.countCallback(1)
     try {
       return await work()
     } finally {
-      this.countCallback('locks', -1)
+      this.countCallback(-1)
       this.#work = undefined
       done()
       if (this.#isLeaving) void this.release()

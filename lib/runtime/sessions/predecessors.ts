@@ -1,10 +1,10 @@
 /**
- * Ends a client's lost session before its next session opens. A new leader gives every session a full timeout, so
- * after a loss of quorum the lost session's ephemeral nodes would otherwise block their own client.
+ * Ends a client's lost sessions on behalf of its next session. A new leader gives every session a full timeout, so
+ * after a loss of quorum a lost session's ephemeral nodes would otherwise block their own client.
  *
  * Invariant: no process relies on a session that is ended here (design D9).
  *
- * - Only the client names its predecessor, after it has aborted the session's locks in the application's thread. The
+ * - Only the client names its predecessors, after it has aborted their locks in the application's thread. The
  *   host cannot decide this, because a remote client's lease outlasts its connection.
  * - A session that was taken over is left alone. The expiry names the generation that was checked, so the state
  *   machine ignores it if a takeover commits first.
@@ -26,25 +26,29 @@ const stopMs = 1000
 const pollMs = 100
 
 interface Successor {
-  readonly options: Pick<SessionOpening, 'isStopping' | 'requestTimeoutMs'>
+  readonly options: Pick<SessionOpening, 'isStopping'>
   predecessorZxid: Zxid | undefined
-  openIfReady(): void
+  checkPredecessors(): void
 }
 
 interface Predecessor {
   readonly id: SessionId
   readonly passwordHash: Uint8Array
-  /** Set while the session's callbacks are given time to stop. */
-  stopTimer?: Timer | undefined
   /** The generation whose expiry was submitted to the current leader. */
   expiringGeneration?: number | undefined
+}
+
+interface Wait {
+  readonly predecessors: Set<Predecessor>
+  /** Set while the callbacks of the predecessors are given time to stop. */
+  stopTimer?: Timer | undefined
 }
 
 export class Predecessors {
   readonly #clock: Clock
   readonly #replica: Replica
   readonly #submit: (request: ExpireSessionRequest) => void
-  readonly #bySuccessor = new Map<Successor, Predecessor>()
+  readonly #bySuccessor = new Map<Successor, Wait>()
   readonly #successors = new Map<SessionId, Set<Successor>>()
 
   constructor(clock: Clock, replica: Replica, submit: (request: ExpireSessionRequest) => void) {
@@ -53,71 +57,72 @@ export class Predecessors {
     this.#submit = submit
   }
 
-  add(successor: Successor, id: SessionId, passwordHash: Uint8Array, lostAt: number): void {
-    const predecessor: Predecessor = { id, passwordHash }
-    this.#bySuccessor.set(successor, predecessor)
-    insert(this.#successors, id, successor)
-    this.#awaitStop(successor, predecessor, Math.min(lostAt, this.#clock.now()))
+  add(successor: Successor, predecessors: readonly Predecessor[], lostAt: number): void {
+    const wait: Wait = { predecessors: new Set(predecessors) }
+    this.#bySuccessor.set(successor, wait)
+    for (const { id } of predecessors) insert(this.#successors, id, successor)
+    this.#awaitStop(successor, wait, Math.min(lostAt, this.#clock.now()))
   }
 
-  #awaitStop(successor: Successor, predecessor: Predecessor, lostAt: number): void {
-    const { isStopping, requestTimeoutMs } = successor.options
-    // The minimum alone must not make the successor's calls time out.
-    const minimumMs = Math.min(stopMs, requestTimeoutMs / 2)
-    const leftMs = isStopping?.() === true ? pollMs : Math.ceil(lostAt + minimumMs - this.#clock.now())
-    predecessor.stopTimer = undefined
+  #awaitStop(successor: Successor, wait: Wait, lostAt: number): void {
+    const leftMs = successor.options.isStopping?.() === true ? pollMs : Math.ceil(lostAt + stopMs - this.#clock.now())
+    wait.stopTimer = undefined
     if (leftMs <= 0) return
-    predecessor.stopTimer = this.#clock.setTimer(Math.min(leftMs, pollMs), () => {
-      this.#awaitStop(successor, predecessor, lostAt)
-      successor.openIfReady()
+    wait.stopTimer = this.#clock.setTimer(Math.min(leftMs, pollMs), () => {
+      this.#awaitStop(successor, wait, lostAt)
+      successor.checkPredecessors()
     })
   }
 
   delete(successor: Successor): void {
-    const predecessor = this.#bySuccessor.get(successor)
-    if (predecessor === undefined) return
-    predecessor.stopTimer?.cancel()
+    const wait = this.#bySuccessor.get(successor)
+    if (wait === undefined) return
+    wait.stopTimer?.cancel()
     this.#bySuccessor.delete(successor)
-    erase(this.#successors, predecessor.id, successor)
-  }
-
-  /** Whether the session is waiting for its predecessor to end. */
-  isDelaying(successor: Successor): boolean {
-    return this.#bySuccessor.has(successor)
+    for (const { id } of wait.predecessors) erase(this.#successors, id, successor)
   }
 
   /**
-   * Submits the predecessor's expiry if it is due, and returns whether the successor may open. The replica must have
-   * applied the successor's creation, or it may not contain the predecessor yet.
+   * Submits the expiries that are due. Returns `ending` if only their commits are outstanding, and `kept` if a
+   * predecessor must stay for now. The replica must have applied the successor's attachment, or it may not contain the
+   * predecessors yet.
    */
-  tryEnd(successor: Successor): boolean {
-    const predecessor = this.#bySuccessor.get(successor)
-    if (predecessor === undefined) return true
-    const { id, passwordHash, stopTimer, expiringGeneration } = predecessor
-    const { sessions, tree } = this.#replica.state
-    const session = sessions.get(id)
-    // Only a client's own attachments set `endsWithLife`. The owner id would not reveal a takeover by the same process.
-    if (session?.owner?.endsWithLife !== true || !sessions.isOwn(id, passwordHash)) {
-      this.delete(successor)
-      return true
+  tryEnd(successor: Successor): 'ended' | 'ending' | 'kept' {
+    const wait = this.#bySuccessor.get(successor)
+    if (wait === undefined) return 'ended'
+    const { sessions, tree, lastZxid } = this.#replica.state
+    let isKept = false
+    for (const predecessor of wait.predecessors) {
+      const { id, passwordHash, expiringGeneration } = predecessor
+      const session = sessions.get(id)
+      // Only a client's own attachments set `endsWithLife`. The owner id would not reveal a takeover by the same process.
+      if (session?.owner?.endsWithLife !== true || !sessions.isOwn(id, passwordHash)) {
+        wait.predecessors.delete(predecessor)
+        erase(this.#successors, id, successor)
+        continue
+      }
+      const request = { type: 'expireSession', session: id, generation: session.generation } as const
+      const isDue = wait.stopTimer === undefined || tree.ephemeralCount(id) === 0
+      if (!isDue || !sessions.isExpirable(request)) isKept = true
+      else if (expiringGeneration !== session.generation) {
+        predecessor.expiringGeneration = session.generation
+        successor.predecessorZxid = lastZxid
+        this.#submit(request)
+      }
     }
-    const request = { type: 'expireSession', session: id, generation: session.generation } as const
-    const isDue = stopTimer === undefined || tree.ephemeralCount(id) === 0
-    if (isDue && expiringGeneration !== session.generation && sessions.isExpirable(request)) {
-      predecessor.expiringGeneration = session.generation
-      successor.predecessorZxid = this.#replica.state.lastZxid
-      this.#submit(request)
-    }
-    return false
+    if (wait.predecessors.size > 0) return isKept ? 'kept' : 'ending'
+    this.delete(successor)
+    return 'ended'
   }
 
   /** Called after an entry has attached, released or ended a session. */
   onChanged(id: SessionId): void {
-    for (const successor of [...(this.#successors.get(id) ?? [])]) successor.openIfReady()
+    for (const successor of [...(this.#successors.get(id) ?? [])]) successor.checkPredecessors()
   }
 
   /** Called under a new leader, which may not have received the submitted expiries. */
   onResumed(): void {
-    for (const predecessor of this.#bySuccessor.values()) predecessor.expiringGeneration = undefined
+    for (const { predecessors } of this.#bySuccessor.values())
+      for (const predecessor of predecessors) predecessor.expiringGeneration = undefined
   }
 }

@@ -89,27 +89,57 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         assert.ok(keptMs >= fromMs && keptMs < toMs, `${keptMs} ms`)
       })
 
-    it('delays a write by less than a short request timeout', async () => {
+    it('serves the calls and recipes of an aborted callback at once, and connects after it has settled', async () => {
       await using ensemble = await start(1, 300)
       const [coord] = ensemble.coords
-      await ensemble.until(coord.create('/worker', 1, ephemeral))
-      const written = onNext(coord, 'lost', () => coord.create('/worker', 2))
-      ensemble.pause(coord, 15_000)
-      assert.equal(await ensemble.until(written), '/worker')
-    })
-
-    it('times out the call of an aborted callback, and connects once that callback has settled', async () => {
-      await using ensemble = await start(1, 300)
-      const [coord] = ensemble.coords
-      const waited = coord.withLock('/lock', async () => {
+      const waited = coord.withLock('/lock', async ({ path }) => {
         ensemble.pause(coord, 15_000)
         const lostAt = await onNext(coord, 'lost', () => ensemble.now)
-        await assert.rejects(coord.create('/cleanup'), { code: 'COORD_NO_QUORUM' })
-        return ensemble.now - lostAt
+        await coord.ready()
+        await coord.create('/cleanup')
+        await coord.keyValue('progress').set('step', 1)
+        await coord.topic('/stopped').publish(1)
+        await coord.jobs('mails').submit(1)
+        await coord.withLock('/other', () => {})
+        const waitedMs = ensemble.now - lostAt
+        await ensemble.sleep(3000)
+        return [waitedMs, coord.state, (await coord.exists(path)) !== undefined]
       })
-      assert.ok((await ensemble.until(waited)) <= 330)
+      assert.deepEqual(await ensemble.until(waited), [0, 'lost', true])
       await ensemble.advance(2000)
       assert.equal(coord.state, 'connected')
+    })
+
+    it('has timed out when the client connects, if a callback never settles', async () => {
+      await using ensemble = await start(3)
+      const [coord] = ensemble.coords
+      void coord.withLock('/lock', () => new Promise(() => {}))
+      await ensemble.until(coord.create('/worker', 1, ephemeral))
+      await ensemble.advance(100)
+      const states: string[] = []
+      coord.on('state', (next) => states.push(next))
+      const created = onNext(coord, 'connected', () => coord.create('/worker', 2, ephemeral))
+      await loseQuorum(ensemble, 15_000)
+      assert.equal((await ensemble.until(coord.getData('/worker'))).data, 1)
+      await loseQuorum(ensemble, 3000)
+      await ensemble.until(created)
+      assert.deepEqual(states, ['suspended', 'lost', 'connected'])
+    })
+
+    it('is ended together with a next session that created nodes and was lost too', async () => {
+      await using ensemble = await start(3)
+      const [coord] = ensemble.coords
+      void coord.withLock('/lock', () => ensemble.sleep(25_000))
+      await ensemble.until(coord.create('/workers/first', 1, { ...ephemeral, parents: true }))
+      await ensemble.advance(100)
+      const found = onNext(coord, 'connected', () => coord.getChildren('/workers'))
+      await loseQuorum(ensemble, 15_000)
+      await ensemble.until(coord.create('/workers/second', 1, ephemeral))
+      const changes: string[] = []
+      coord.on('state', (next, previous) => changes.push(`${previous} to ${next}`))
+      await loseQuorum(ensemble, 15_000)
+      assert.deepEqual((await ensemble.until(found)).children, [])
+      assert.deepEqual(changes, ['lost to lost', 'lost to connected'])
     })
 
     it('keeps a job whose handler returns a few seconds after the loss', async () => {
@@ -117,7 +147,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
       const [coord] = ensemble.coords
       let isRunning = true
       const work = async (): Promise<void> => {
-        await onNext(coord, 'lost', () => ensemble.sleep(3000))
+        await onNext(coord, 'lost', () => ensemble.sleep(6000))
         isRunning = false
       }
       await ensemble.until(coord.jobs('mails').work(work, { attempts: 1 }))
@@ -177,6 +207,21 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
       assert.deepEqual(await ensemble.until(job.result()), { attempt: 2, failures: 0 })
     })
 
+    it('does not count a run that stops after the next session has opened as a failure', async () => {
+      await using ensemble = await start(1)
+      const [coord] = ensemble.coords
+      const work = async (_: unknown, { attempt, failures, signal }: JobRun): Promise<unknown> => {
+        if (attempt > 1) return { attempt, failures }
+        ensemble.pause(coord, 15_000)
+        await once(signal, 'abort')
+        await ensemble.sleep(3000)
+        throw signal.reason
+      }
+      const job = await ensemble.until(coord.jobs('mails').submit(1))
+      await ensemble.until(coord.jobs('mails').work(work, { attempts: 1 }))
+      assert.deepEqual(await ensemble.until(job.result()), { attempt: 2, failures: 0 })
+    })
+
     for (const call of ['step', 'sleep'])
       it(`does not fail a workflow whose ${call} was not recorded before the outage`, async () => {
         await using ensemble = await start(3)
@@ -211,6 +256,24 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
   })
 
 describe('the lost session of a remote client @slow', () => {
+  it('is ended by another member if the client fails over while a callback is stopping', async () => {
+    await using fleet = await Fleet.start({ durable: true })
+    const { client } = fleet.connect()
+    const stop = new AbortController()
+    void client.withLock('/lock', () => once(stop.signal, 'abort'))
+    await fleet.until(client.create('/worker', undefined, ephemeral))
+    await fleet.advance(500)
+    const found = onNext(client, 'connected', () => client.exists('/worker'))
+    for (const outageMs of [15_000, 100]) {
+      for (const machine of fleet.machines) fleet.crash(machine)
+      await fleet.advance(outageMs)
+      await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
+      assert.notEqual(await fleet.until(client.exists('/worker')), undefined)
+    }
+    stop.abort()
+    assert.equal(await fleet.until(found, 3000), undefined)
+  })
+
   for (const seed of [1, 2, 3, 4])
     it(`has ended when the client connects, although the leader crashes meanwhile (seed ${seed})`, async () => {
       await using fleet = await Fleet.start({ seed, durable: true, delayMs: { min: 5, max: 40 } })

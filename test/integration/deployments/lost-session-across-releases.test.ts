@@ -29,8 +29,8 @@ describe('with release 0.4.0', () => {
     await leader.create('/worker', undefined, { mode: 'ephemeral' })
     const { id, password } = leader.session
     for (const given of [new Uint8Array(16), password]) {
-      const predecessor = { id, password: given, lostAt: Number.NEGATIVE_INFINITY }
-      const opening = { timeoutMs: 60_000, requestTimeoutMs: 60_000, predecessor }
+      const predecessors = { tickets: [{ id, password: given }], lostAt: Number.NEGATIVE_INFINITY }
+      const opening = { timeoutMs: 60_000, requestTimeoutMs: 60_000, predecessors }
       const opened = await new Promise<SessionLink>((resolve) => {
         const link = coord.hosting.door.open(opening, () => resolve(link))
       })
