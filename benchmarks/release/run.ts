@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- release [WORKLOAD...] [--release 0.2.0] [--starts 5] [--windows 12] [--seconds 1] [--warm-up 10]`
- * compares the CPU time per operation with the last release, for the workloads whose names contain one of the given
+ * compares the cost per operation with the last release, for the workloads whose names contain one of the given
  * words. It prints the difference and its confidence interval after each start.
  *
  * Both builds run side by side and are loaded in ABBA order, so drift on the machine affects them equally. CPU time is
@@ -14,6 +14,7 @@ import type { Durability, Load } from '../contenders/contender.ts'
 import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { keys } from '../fleets.ts'
 import { cpuNanoseconds } from '../processes.ts'
+import { median } from '../statistics.ts'
 import { type Difference, differenceOf, type Pair } from './difference.ts'
 import { compareJobs, jobLoads } from './jobs.ts'
 import { compareImport, compareLightLoad, lightOperations } from './light.ts'
@@ -23,10 +24,11 @@ const load = (operation: Load['operation'], more: Partial<Load> = {}): Load => (
   ...more,
 })
 
-const workloads: Readonly<Record<string, readonly [Durability, Load]>> = {
+const workloads: Readonly<Record<string, readonly [Durability, Load, typeof latencyOf?]>> = {
   'writes on disk': ['disk', load('write')],
   'writes in memory': ['memory', load('write')],
   'one write at a time': ['memory', load('write', { outstanding: 1 })],
+  'latency of one write': ['memory', load('write', { outstanding: 1 }), latencyOf],
   reads: ['memory', load('read', { outstanding: 3 })],
   'linearizable reads': ['memory', load('linearizable read')],
   'nine reads per write': ['memory', load('mixed', { readShare: 0.9 })],
@@ -48,10 +50,15 @@ const options = {
 const execArgv = ['--no-allocation-site-pretenuring', '--min-semi-space-size=16']
 
 /** CPU time of one operation, microseconds. */
-async function costOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): Promise<number> {
+async function cpuTimeOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): Promise<number> {
   const before = cpuNanoseconds(ensemble.pids)
   const { count } = await ensemble.run(load, seconds)
   return (cpuNanoseconds(ensemble.pids) - before) / count / 1000
+}
+
+/** Median latency of one operation, microseconds. */
+async function latencyOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): Promise<number> {
+  return median((await ensemble.run(load, seconds)).latenciesMs) * 1000
 }
 
 export async function runRelease(args: readonly string[]): Promise<boolean> {
@@ -70,7 +77,7 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
   const builds = [root, installed(values.release)] as const
   const pairs = new Map<string, Pair[][]>()
   const record = (name: string, found: Pair[]): void => void pairs.set(name, [...(pairs.get(name) ?? []), found])
-  console.log(`CPU time per operation, and how it differs from ${values.release} (95 %)`)
+  console.log(`CPU time or latency per operation, and how it differs from ${values.release} (95 %)`)
   for (let start = 0; start < starts; start += 1) {
     // Alternate the start order, because the first build may get better memory placement.
     const inTurn = <T>([one, other]: Pair<T>): Pair<T> => (start % 2 === 0 ? [one, other] : [other, one])
@@ -81,7 +88,7 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
       const started = [await begin(both[0]), await begin(both[1])] as const
       const [now, before] = inTurn(started)
       for (const one of started) await one.prepare(keys, 1024)
-      for (const [name, [where, given]] of chosen) {
+      for (const [name, [where, given, costOf = cpuTimeOf]] of chosen) {
         if (where !== durability) continue
         for (const one of started) await one.run(given, warmUp)
         const found: Pair[] = []
