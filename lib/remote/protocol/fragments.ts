@@ -16,7 +16,8 @@ export function fragmentsOf(item: SessionItem): Fragment[] {
   const fragments: Fragment[] = []
   for (let start = 0; start < bytes.length; start += fragmentBytes) {
     const end = start + fragmentBytes
-    fragments.push({ kind: 'fragment', bytes: bytes.subarray(start, end), isReply, isLast: end >= bytes.length })
+    // A view would keep the whole reply in memory until its last fragment is acknowledged.
+    fragments.push({ kind: 'fragment', bytes: bytes.slice(start, end), isReply, isLast: end >= bytes.length })
   }
   return fragments
 }

@@ -1,6 +1,8 @@
 /** Determines and describes the probable cause of a lost session. `SessionLoss` documents the causes. */
 import type { SessionLoss } from '../../ports/session-link.ts'
 
+export const abandonedReason = 'the session was abandoned, for example because close() timed out'
+
 /** The member's observations from the period before a session was lost. */
 interface LossEvidence {
   readonly by: SessionLoss['by']

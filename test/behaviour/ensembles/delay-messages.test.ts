@@ -57,6 +57,22 @@ describe('the cause in a message about a delay', () => {
     await assert.rejects(fleet.until(remote.client.lock('/lock', { timeoutMs: 500 })), { message })
   })
 
+  it('is a slow link or disk if a free lock cannot be acquired in time', async () => {
+    await using fleet = await Fleet.start({ durable: true })
+    hangDisks(fleet)
+    await assert.rejects(fleet.until((fleet.machine.coord as Coord).lock('/lock', { timeoutMs: 500 })), blamesSlowness)
+  })
+
+  for (const isRemote of [false, true])
+    it(`is close() if it cuts short a call of ${isRemote ? 'a remote' : 'a local'} session`, async () => {
+      await using fleet = await Fleet.start({ durable: true })
+      const client = isRemote ? fleet.connect().client : (fleet.machine.coord as Coord)
+      const session = await fleet.until(client.openSession())
+      hangDisks(fleet)
+      const rejected = assert.rejects(session.create('/a'), /close\(\) timed out/)
+      await fleet.until(Promise.all([session.close({ timeoutMs: 100 }), rejected]))
+    })
+
   it('follows the handshake while a client opens its first session', () => {
     const contact = new FirstContact('no answer')
     const { greeted } = contact.through(() => assert.fail())

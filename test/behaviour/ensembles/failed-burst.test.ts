@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
+
+setFlagsFromString('--expose-gc')
+const collect = runInNewContext('gc') as () => void
+
+function bufferBytes(): number {
+  // The second collection waits until the first has freed its buffers.
+  collect()
+  collect()
+  return process.memoryUsage().arrayBuffers
+}
+
+describe('a burst that fails because the quorum is lost @slow', () => {
+  it('holds no memory for the rest of the outage', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3 })
+    const [coord, ...others] = ensemble.coords
+    const before = bufferBytes()
+    ensemble.partition([coord], others)
+    const value = new Uint8Array(100_000)
+    const writes = Array.from({ length: 600 }, (_, index) => coord.create(`/${index}`, value).catch(() => 'failed'))
+    assert.deepEqual(new Set(await ensemble.until(Promise.all(writes))), new Set(['failed']))
+    await ensemble.advance(15_000)
+    const retained = bufferBytes() - before
+    assert.ok(retained < 10_000_000, `${retained} bytes`)
+  })
+})
