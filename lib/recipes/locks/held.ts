@@ -120,6 +120,11 @@ export class Held {
     return this.#controller.signal
   }
 
+  /** @internal Whether this is the handle's signal. Does not create the signal. */
+  hasSignal(signal: AbortSignal): boolean {
+    return this.#controller?.signal === signal
+  }
+
   /**
    * Whether ownership is still guaranteed. While this is true, no other process has taken over. Check it again after
    * each `await`.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 
-const program = `
+const programWith = (workflow: string): string => `
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { joinEnsemble } from '${new URL('../../../lib/index.ts', import.meta.url).href}'
 let isUsed = false
@@ -16,19 +16,44 @@ for (const name of ['run', 'enterWith']) {
 }
 const coord = await joinEnsemble({ valueEncoding: 'json' })
 const jobs = coord.jobs('orders')
+const pause = () => new Promise((resolve) => setTimeout(resolve, 1))
+const invoice = (run) => run.step('invoice', () => jobs.job(run.id).send('cancel', 'carried'))
+const replace = (run) => jobs.submit('next', { id: run.id, replace: true })
+const edits = []
+const editor = setInterval(async () => edits.shift()?.(), 1)
+const untilEdited = (run) => new Promise((resolve) => edits.push(() => resolve(replace(run))))
 await jobs.work(async (value, run) => {
   if (value === 'plain') return run.report(1).then(() => 'done')
   if (value === 'next') return run.waitFor('cancel', { timeoutMs: 1 })
-  await run.step('invoice', () => jobs.job(run.id).send('cancel', 'carried'))
-  await jobs.submit('next', { id: run.id, replace: true })
+  ${workflow}
 })
-for (const id of ['plain', 'first']) console.log(await (await jobs.submit(id, { id })).result(), String(isUsed))
+for (const id of ['plain', 'first', 'second'])
+  console.log(String(await (await jobs.submit(id, { id })).result()), String(isUsed))
+clearInterval(editor)
 await coord.close()
 `
 
-describe('the async context of steps', () => {
-  it('is not used by plain jobs, and covers the first job function that calls a step', async () => {
-    const args = ['--import', 'tsx', '--input-type=module', '--eval', program]
-    assert.equal((await promisify(execFile)(process.execPath, args)).stdout, 'done false\ncarried true\n')
-  })
+const workflows: Record<string, [workflow: string, event: string | undefined]> = {
+  'replaces itself': ['await invoice(run); await replace(run)', 'carried'],
+  'awaits before its first step, and replaces itself': [
+    'await pause(); await invoice(run); await pause(); await replace(run)',
+    'carried',
+  ],
+  'replaces itself in a helper': [
+    'return Promise.all([pause().then(async () => { await invoice(run); return pause().then(() => replace(run)) })])',
+    'carried',
+  ],
+  'awaits before its first step, and is edited': [
+    'await pause(); await invoice(run); await untilEdited(run)',
+    undefined,
+  ],
+}
+
+describe('plain jobs use no async context, and the first workflow has the result of the second', () => {
+  for (const [title, [workflow, event]] of Object.entries(workflows))
+    it(`if it ${title}`, async () => {
+      const args = ['--import', 'tsx', '--input-type=module', '--eval', programWith(workflow)]
+      const { stdout } = await promisify(execFile)(process.execPath, args)
+      assert.equal(stdout, `done false\n${event} true\n${event} true\n`)
+    })
 })

@@ -16,7 +16,15 @@ const program = `(async () => {
   const effects = []
   const fulfil = async (round, run) => {
     if (round === 'child') return 'child'
-    if (round === 2) return run.waitFor('cancel', { timeoutMs: 1 })
+    const renew = () => jobs.submit(round + 1, { id: 'x', replace: true }).then(() => {})
+    if (round === 2) return run.step('invoice', pause).then(renew)
+    if (round === 3)
+      return run.step('renew', async () => {
+        await jobs.job('x').send('tick', 'read twice')
+        await run.waitFor('tick')
+        await renew()
+      })
+    if (round === 4) return (await run.waitFor('tick', { timeoutMs: 1 })) ?? run.waitFor('cancel', { timeoutMs: 1 })
     await run.step('outer', async () => {
       effects.push('outer')
       worker.close().then(() => jobs.work(fulfil))

@@ -137,7 +137,7 @@ export class StepCalls {
     }
     promise.onHandled = () => {
       call.awaitedIn = this.#isInsideStep() ? 'step' : this.turn
-      if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call.awaitedIn)
+      if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call)
       if (call.isAwaited) return
       call.isAwaited = true
       if (call.failedAt !== undefined) this.#awaitedFailures.push(call.failedAt)
@@ -183,7 +183,7 @@ export class StepCalls {
     if (isSleep === true || isTimeout === true) this.events.noteProgress(this.turn)
     else if (kind === 'event') {
       call.eventAt = position
-      this.events.noteEvent(position, call.awaitedIn)
+      this.events.noteEvent(position, call)
     }
     if (entry.error !== undefined) {
       const error = buildStepError(entry)

@@ -9,6 +9,12 @@
 /** When the job function last awaited a call. `step` means that a step's function has awaited it. */
 export type AwaitedIn = number | 'step' | undefined
 
+interface EventWait {
+  readonly awaitedIn?: AwaitedIn
+  readonly isNested: boolean
+  readonly isBackground: boolean
+}
+
 export class StepEvents {
   readonly #read = new Set<number>()
   /** Events that the function has received, but too late to affect the steps that are executing. */
@@ -24,11 +30,13 @@ export class StepEvents {
   }
 
   /** Records that an event has been delivered, or has been awaited after its delivery. */
-  noteEvent(position: number, awaitedIn: AwaitedIn): void {
+  noteEvent(position: number, { awaitedIn, isNested, isBackground }: EventWait): void {
     if (awaitedIn === undefined) return
     if (awaitedIn === 'step') this.#read.add(position)
-    else if (awaitedIn >= this.#movedOnIn) this.#received.add(position)
-    else this.#offered = position
+    else if (awaitedIn < this.#movedOnIn) this.#offered = position
+    // Without an async context, a wait that a step awaits is only known to be nested.
+    else if (isNested && !isBackground) this.#read.add(position)
+    else this.#received.add(position)
   }
 
   /** Records that the function has made a call, or that a timer has ended. */

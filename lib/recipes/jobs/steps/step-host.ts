@@ -38,6 +38,7 @@ export interface StepHost {
     readonly failures: number
     readonly timeout: Error | undefined
     retryInMs: number | undefined
+    hasSignal(signal: AbortSignal): boolean
     timeOut(error: CoordError): void
   }
   /** The path, czxid and data version of the job's node. */

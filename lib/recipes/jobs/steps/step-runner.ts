@@ -37,7 +37,7 @@ import { StepAttempts } from './step-attempts.ts'
 import { type Call, type RetryPoint, StepCalls } from './step-calls.ts'
 import { labelOf } from './step-errors.ts'
 import type { Step } from './step-execution.ts'
-import { registerRun } from './step-handover.ts'
+import { type Origin, registerRun } from './step-handover.ts'
 import type { ChildJob, Ending, Settlement, StepHost } from './step-host.ts'
 import { encodeStepName, idOf, type StepJournal } from './step-journal.ts'
 import { bindScope, currentScope } from './step-scope.ts'
@@ -215,15 +215,27 @@ export class StepRunner {
     this.#wake()
   }
 
-  beginReplacement(hasStepSignal: boolean): Handover {
+  get historyPath(): string {
+    return this.#journal.path
+  }
+
+  get readEventCount(): number {
+    return this.#calls.events.read.length
+  }
+
+  isExecuting(step: string): boolean {
+    return this.#tasks.findExecution(step) !== undefined
+  }
+
+  beginReplacement(origin: Origin): Handover {
     const { events, turn } = this.#calls
-    if (!hasStepSignal && !this.#isInsideStep) {
+    if (origin === 'function' || (origin === 'run' && this.#tasks.executing.size === 0)) {
       events.noteProgress(turn)
       events.confirm()
     }
     this.#holds += 1
     this.#replacements += 1
-    return { key: this.#host.run.key, read: events.read, isOwn: hasStepSignal || undefined }
+    return { key: this.#host.run.key, read: events.read, isOwn: origin === 'step signal' || undefined }
   }
 
   endReplacement(outcome: string | undefined): void {
@@ -233,7 +245,7 @@ export class StepRunner {
     if (outcome === 'new' && this.#tasks.executing.size > 0)
       warnOf(
         'COORD_WARN_STEP_MISUSE',
-        `${this.#label} was cancelled, but was submitted again while one of its steps was still running`,
+        `${this.label} was cancelled, but was submitted again while one of its steps was still running`,
         'If the job replaces itself, pass { signal: step.signal } to submit(), so that cancel() stops it.',
       )
     if (outcome === 'replaced' && this.#state !== 'ended') {
@@ -427,7 +439,7 @@ export class StepRunner {
     return [...this.#due, ...this.#tasks.preparing.values()].map(({ call }) => call)
   }
 
-  get #label(): string {
+  get label(): string {
     return `job ${decodedName(nameOf(this.#host.job))} of ${this.#host.root}`
   }
 
@@ -435,7 +447,7 @@ export class StepRunner {
     if (this.#ending !== 'suspended') return
     warnOf(
       'COORD_WARN_STEP_MISUSE',
-      `${this.#label} ${action} after it was suspended`,
+      `${this.label} ${action} after it was suspended`,
       'The job function awaited a promise outside a step while a sleep, an event wait or a child job was pending. Move that code into run.step().',
     )
   }
@@ -582,7 +594,7 @@ export class StepRunner {
   #abandon(task: Task): void {
     warnOf(
       'COORD_WARN_STILL_RUNNING',
-      `step ${labelOf(task.call.name)} of ${this.#label} is still running although its signal aborted ${settleMs / 1000} s ago`,
+      `step ${labelOf(task.call.name)} of ${this.label} is still running although its signal aborted ${settleMs / 1000} s ago`,
       'Its result will be discarded. Return from the step when step.signal aborts.',
     )
     this.#tasks.abandon(task)

@@ -239,6 +239,19 @@ add('an edit of a running job that has been approved', 'unapproved', async (s) =
 })
 differs('0.4.0', 'takes every caller in the client for the job itself')
 
+add('an edit through an outbox that an earlier step has started', 'unapproved', async (s) => {
+  await s.start(async (amount, run) => {
+    await run.step('connect', () => {
+      if (amount === 1) void s.ensemble.sleep(1000).then(() => s.replace(9000))
+    })
+    await run.step('scan', () => s.ensemble.sleep(2000))
+    return (await run.waitFor('approval', { timeoutMs: 1000 })) ?? 'unapproved'
+  })
+  await s.send('approval')
+  await s.finish()
+})
+differs('0.4.0', 'takes every caller in the client for the job itself')
+
 for (const place of ['in a step', 'after a step', 'through a namespace', 'through another member']) {
   add(
     `an unread event of a job that replaces itself ${place}`,

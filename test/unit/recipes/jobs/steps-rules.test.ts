@@ -384,6 +384,35 @@ describe('a job that replaces itself', () => {
     assert.equal(await result(), 'renewed')
   })
 
+  const outboxes: Record<string, { signal?: 'step' | 'run'; sent?: 'early' | 'last'; expected: unknown[] }> = {
+    'keeps its events with step.signal': { signal: 'step', sent: 'early', expected: [true] },
+    'keeps its events with run.signal': { signal: 'run', sent: 'early', expected: [true] },
+    'warns of a deleted event without a signal': { sent: 'early', expected: [false, 'COORD_WARN_EVENTS_DELETED'] },
+    'warns of an event that was still in flight': { sent: 'last', expected: [false, 'COORD_WARN_EVENTS_DELETED'] },
+    'causes no warning if it has read its events': { expected: [false] },
+  }
+  for (const [title, { signal, sent, expected }] of Object.entries(outboxes))
+    test(`through an outbox ${title}`, async (ensemble) => {
+      let signals: Record<string, AbortSignal> = {}
+      const { jobs, job, result } = await start(ensemble, async (round, run) => {
+        if (round === 2) return (await run.waitFor('cancel', { timeoutMs: 9 })) ?? false
+        await run.waitFor('tick')
+        return run.step('renew', (step) => {
+          signals = { step: step.signal, run: run.signal }
+          return ensemble.sleep(1000)
+        })
+      })
+      const warnings = await warningsDuring(async () => {
+        await ensemble.until(job.send('tick'))
+        if (sent === 'early') await ensemble.until(job.send('cancel'))
+        await ensemble.advance(100)
+        if (sent === 'last') void job.send('cancel')
+        await ensemble.until(jobs.submit(2, { id: 'x', replace: true, signal: signal && signals[signal] }))
+        await result()
+      })
+      assert.deepEqual([await result(), ...warnings.map((warning) => Reflect.get(warning, 'code'))], expected)
+    })
+
   test('causes a warning if it undoes a cancellation without the signal', async (ensemble) => {
     const warnings = await warningsDuring(async () => void (await cancelDuringRenewal(ensemble, 300, false)))
     assert.match(`${warnings[0]?.message}`, /job x .* was cancelled, but was submitted again/)
