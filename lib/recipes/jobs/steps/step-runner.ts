@@ -24,7 +24,7 @@
  */
 import { warnOf } from '../../../api/events/emit.ts'
 import type { ValueCodec } from '../../../api/values/values.ts'
-import { hasAsyncContext, queueMicrotask } from '../../../base/ambient.ts'
+import { hasAsyncContext } from '../../../base/ambient.ts'
 import { CoordError } from '../../../base/errors.ts'
 import { type Suspension, waitsForMax } from '../../../core/jobs/run-record.ts'
 import { type Handover, historyNodesMax, type StepRecord } from '../../../core/jobs/step-records.ts'
@@ -66,6 +66,7 @@ type Start = Task | { readonly call: Call; readonly nodes: number; readonly begi
 const settleMs = 20_000
 /** How long a step may wait for a child of its own queue while other jobs need its slot. */
 const deadlockMs = 5000
+const resolved = Promise.resolve()
 const infinite = Number.POSITIVE_INFINITY
 
 export class StepRunner {
@@ -101,6 +102,9 @@ export class StepRunner {
   /** When an outcome was last delivered, and when aborted steps are abandoned, on the local clock. */
   #activeAt: number
   #abandonAt = infinite
+  /** The number of consecutive reads and writes that have failed. */
+  #failedRequests = 0
+  readonly #unregister: () => void
   #isChanged = false
   #onChange = (): void => {}
 
@@ -122,7 +126,8 @@ export class StepRunner {
     this.#tasks = new StepTasks(host, this.#calls, this.#attempts, this.#writer, listener)
     this.#waits = new StepWaits(clock, journal, host.assignedAt)
     this.#slot = new StepSlot(host)
-    void this.#drive()
+    this.#unregister = registerRun(host, this)
+    this.#drive()
   }
 
   get retryPoint(): RetryPoint {
@@ -305,7 +310,7 @@ export class StepRunner {
   }
 
   #enqueue(start: Start): void {
-    if (this.#due.push(start) === 1) queueMicrotask(() => this.#startDue())
+    if (this.#due.push(start) === 1) void resolved.then(() => this.#startDue())
   }
 
   /**
@@ -452,33 +457,53 @@ export class StepRunner {
     )
   }
 
-  /** Performs the run's reads and writes, one at a time, until the run ends. Never rejects. */
-  async #drive(): Promise<void> {
-    const { context, session } = this.#host
-    const unregister = registerRun(this.#host, this)
-    for (let failures = 0; this.#state !== 'ended'; ) {
-      try {
-        if (this.#journal.isStale) await this.#journal.read(session)
-        this.#waits.scan()
-        // Yield to the event loop, so that the function can finish its turn. This also keeps the replay of a long
-        // history from blocking the event loop.
-        await new Promise<void>((resolve) => context.clock.defer(resolve))
-        const advancing = this.#advance()
-        if (advancing !== undefined) await advancing
-        failures = 0
-      } catch (error) {
-        failures += 1
-        if (isOutage(error) && isAlive(session)) await backOff(context, failures)
-        else {
-          this.#writer.clear()
-          this.#journal.isStale = false
-          this.#stop({ error })
-        }
-      }
+  /**
+   * Performs the run's reads and writes, one at a time, until the run ends. The loop uses callbacks, because the async
+   * context makes every promise expensive before Node.js 24.
+   */
+  #drive(): void {
+    if (this.#state === 'ended') this.#close()
+    else if (this.#journal.isStale) this.#journal.read(this.#host.session).then(() => this.#yield(), this.#onError)
+    else this.#yield()
+  }
+
+  /** Lets the function finish its turn. This also keeps the replay of a long history from blocking the event loop. */
+  #yield(): void {
+    this.#waits.scan()
+    this.#host.context.clock.defer(this.#onTurnEnded)
+  }
+
+  readonly #onTurnEnded = (): void => {
+    try {
+      const advancing = this.#advance()
+      if (advancing === undefined) this.#onAdvanced()
+      else advancing.then(this.#onAdvanced, this.#onError)
+    } catch (error) {
+      this.#onError(error)
     }
-    unregister()
+  }
+
+  readonly #onAdvanced = (): void => {
+    this.#failedRequests = 0
+    this.#drive()
+  }
+
+  readonly #onError = (error: unknown): void => {
+    const { context, session } = this.#host
+    this.#failedRequests += 1
+    if (isOutage(error) && isAlive(session)) void backOff(context, this.#failedRequests).then(() => this.#drive())
+    else {
+      this.#writer.clear()
+      this.#journal.isStale = false
+      this.#stop({ error })
+      this.#drive()
+    }
+  }
+
+  #close(): void {
+    this.#unregister()
     this.#slot.retract()
-    void stopWatching(context, this.#onAppended)
+    void stopWatching(this.#host.context, this.#onAppended)
     this.#tasks.reportAll()
     this.#host.onEnd(this.#ending ?? this.#settlement ?? 'lost')
   }

@@ -72,7 +72,7 @@ export class StepWriter {
   }
 
   /** Writes the next batch of entries. Entries that lose against a concurrent append stay queued. */
-  async flush(): Promise<void> {
+  flush(): Promise<void> | void {
     this.#dropRecorded()
     const [first] = this.#unwritten
     if (first === undefined) return
@@ -82,10 +82,20 @@ export class StepWriter {
       if (item.operations !== undefined) break
       if (batch.push(item) === batchMax || mayAddMarker(item.record)) break
     }
-    const { position: start } = this.#journal
-    let next = start
+    let next = this.#journal.position
     const positions = batch.map(({ record }) => (isOverwrite(record) ? next : next++))
-    const accepted = await Promise.all(batch.map((item, index) => this.#send(item, positions[index] as number)))
+    // Sequential steps write one entry at a time, and need not pay for the promises of `Promise.all`.
+    if (batch.length === 1)
+      return this.#send(first, this.#journal.position, (isAccepted) => this.#onFlushed(batch, positions, [isAccepted]))
+    const sent = batch.map((item, index) => this.#send(item, positions[index] as number, Boolean))
+    return Promise.all(sent).then((accepted) => this.#onFlushed(batch, positions, accepted))
+  }
+
+  #onFlushed(
+    batch: readonly Unwritten[],
+    positions: readonly number[],
+    accepted: readonly boolean[],
+  ): Promise<void> | void {
     const rejected = batch.filter((_, index) => !accepted[index])
     this.#unwritten.splice(0, batch.length, ...rejected)
     // Results and notes need not be read back. The state machine adds a time or a marker to the other entries.
@@ -95,7 +105,7 @@ export class StepWriter {
       if (isKnown && !isOverwrite(record)) this.#journal.add(record, value)
       if (accepted[index]) onWritten?.(record.of ?? (positions[index] as number))
     }
-    if (rejected[0] !== undefined) await this.#explainRejection(start, rejected[0])
+    if (rejected[0] !== undefined) return this.#explainRejection(positions[0] as number, rejected[0])
   }
 
   /** Suspends the job. Resolves with false if the history has grown since it was last read. */
@@ -116,12 +126,18 @@ export class StepWriter {
   }
 
   /** Sends one entry. Every entry except a note is progress, and resets the job's failure count. */
-  async #send({ record, value }: Unwritten, position: number): Promise<boolean> {
+  #send<T>(
+    { record, value }: Unwritten,
+    position: number,
+    onReply: (isAccepted: boolean) => T | Promise<T>,
+  ): Promise<T> {
     const resets = (record.note === undefined && this.#host.run.failures > 0) || undefined
     const data = withRecord(resets ? { resets, ...record } : record, value)
-    const isAccepted = unwrap(await this.#host.write({ outcome: 'record', data, position }))
-    if (isAccepted && resets && record.kind !== 'staged') this.#host.resetFailures()
-    return isAccepted
+    return this.#host.write({ outcome: 'record', data, position }).then((written) => {
+      const isAccepted = unwrap(written)
+      if (isAccepted && resets && record.kind !== 'staged') this.#host.resetFailures()
+      return onReply(isAccepted)
+    })
   }
 
   /**
@@ -135,7 +151,8 @@ export class StepWriter {
     if (item.stagedAt === undefined) {
       const record = { ...item.record, kind: 'staged' } as const
       const { position } = journal
-      if (!(await this.#send({ record, value: item.value }, position))) return this.#explainRejection(position, item)
+      if (!(await this.#send({ record, value: item.value }, position, Boolean)))
+        return this.#explainRejection(position, item)
       item.stagedAt = position
       journal.add(record, item.value)
     }
