@@ -10,7 +10,7 @@ import { deniedToMax, errorsIn, type RunRecord, suspensionIn } from './run-recor
 const decoder = new TextDecoder()
 const lineEnd = 10
 /** The maximum length of a record in bytes. A longer line is read as an empty record. */
-const lineMax = 0x4000
+export const lineMax = 0x4000
 /** The maximum nesting depth of a record. Serializing a deeper record could overflow the stack. */
 const levelsMax = 100
 const keyMax = 32
@@ -49,13 +49,6 @@ export function recordIn(data: Uint8Array | undefined, lengthMax = lineMax): Rea
   } catch {
     return {}
   }
-}
-
-/** Parses an assignment record, omitting the worker's progress report, which may be large. */
-export function assignmentIn(data: Uint8Array | undefined): Readonly<Record<string, unknown>> {
-  const { report: _, ...record } = recordIn(data, dataBytesMax)
-  const isShort = data === undefined || data.length <= lineMax
-  return isShort || toBytes(record).length <= lineMax ? record : {}
 }
 
 export const toBytes = (record: object): Uint8Array => valueOfText(JSON.stringify(record))

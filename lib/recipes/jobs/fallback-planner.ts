@@ -2,6 +2,7 @@
  * Computes job assignments for the fallback master (fallback-master.ts). A job is started only if it has no assignment.
  * When a worker dies, the master records a failure and deletes the assignment instead of moving it to another worker.
  */
+import { encodeAssignment } from '../../core/jobs/assignment-record.ts'
 import { backoffAfterCrash, describeCrash } from '../../core/jobs/run-record.ts'
 import { fromJson, toJson } from '../common/context.ts'
 import type { MirrorChange, MirrorNode } from '../common/mirror.ts'
@@ -193,7 +194,7 @@ export class JobPlanner extends Planner {
       {
         type: 'create',
         path: this.assignmentPath(worker, name),
-        data: toJson({ attempt, failures, error, name: by, group: group === '' ? undefined : group }),
+        data: encodeAssignment({ attempt, failures, error, name: by, group: group === '' ? undefined : group }),
       },
     ]
   }

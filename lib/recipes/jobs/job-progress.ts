@@ -1,16 +1,10 @@
 /** The fields that a run adds to the record of its assignment. */
+import type { AssignmentRecord } from '../../core/jobs/assignment-record.ts'
 import { suspensionIn } from '../../core/jobs/run-record.ts'
 import { hasCode, type RecipeSession, readNode, toJson } from '../common/context.ts'
 import { splitRecord } from './jobs-tree.ts'
 
-export interface Progress {
-  /** The value of `run.report()`. */
-  readonly report?: unknown
-  /** The encoded names of the waits of a run that stays in memory. */
-  readonly waitsFor?: readonly string[] | undefined
-  /** Set by a run that waits in memory. The dispatcher changes it to false to reclaim the slot. */
-  readonly lingers?: boolean | undefined
-}
+export type Progress = Pick<AssignmentRecord, 'report' | 'waitsFor' | 'lingers'>
 
 export function parseProgress(assignment: Uint8Array | undefined): Progress {
   const { record } = splitRecord(assignment)
