@@ -25,6 +25,7 @@ import type { QueueNodes } from './queue-nodes.ts'
 import { recordIn, runIn, toBytes, withValueOf } from './records.ts'
 import { indefiniteMs, type RunRecord } from './run-record.ts'
 import {
+  awaitedEventsMax,
   encodeEvent,
   eventBytesMax,
   eventsMax,
@@ -32,6 +33,7 @@ import {
   historyNodesMax,
   isSentEvent,
   isStepName,
+  isWaitFor,
   keyIn,
   parseEntry,
   parseSuspendRequest,
@@ -153,13 +155,28 @@ export class StepHistory {
     const { context } = this.#queue
     // A late event is rejected even if no worker has recorded the timeout yet.
     if (context.stamp.clockMs >= this.#acceptsUntil(name)) return 'exists'
-    if ((this.#folder?.node.version ?? 0) >= eventsMax) return 'full'
+    if (!this.#hasRoomForEvent(name)) return 'full'
     if (!this.hasRoom(data.length)) return 'quota'
     const isEmpty = hasValue !== true || data.indexOf(lineEnd) === data.length - 1
     const isBare = (isEmpty && this.#queue.rules.marksEmptyEvents && !hasLevel5Worker(this.#queue)) || undefined
     if (!this.#addEvent(name, encodeEvent(data, isBare))) return 'denied'
     this.wake(false)
     return 'applied'
+  }
+
+  get #eventsMax(): number {
+    return this.#queue.rules.reservesRoomForAwaitedEvents ? awaitedEventsMax : eventsMax
+  }
+
+  #hasRoomForEvent(name: string): boolean {
+    const count = this.#folder?.node.version ?? 0
+    if (count < eventsMax) return true
+    if (count >= this.#eventsMax) return false
+    for (let position = this.position - 1; position >= 0; position -= 1) {
+      const entry = this.marker(`${position}`)?.data
+      if (entry !== undefined && isWaitFor(name, entry)) return true
+    }
+    return false
   }
 
   /** Appends an event's entry that was read from another history. */
@@ -171,7 +188,7 @@ export class StepHistory {
   /** Returns copies of the entries that `send` has appended, oldest first, if the session may read them. */
   readEvents(isWanted: (position: number) => boolean): Uint8Array[] {
     const events: Uint8Array[] = []
-    const count = Math.min(this.#folder?.node.version ?? 0, eventsMax)
+    const count = Math.min(this.#folder?.node.version ?? 0, this.#eventsMax)
     for (let position = 0; position < this.position && events.length < count; position += 1) {
       const node = isWanted(position) ? this.marker(`${position}`) : undefined
       if (node?.data === undefined || !isSentEvent(node.data)) continue

@@ -1,7 +1,7 @@
 /** The state machine's rules for step histories: fencing, limits, legacy workers, child jobs and clean-up. */
 import assert from 'node:assert/strict'
 import { recordIn } from '../../../../lib/core/jobs/records.ts'
-import { eventsMax, historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
+import { awaitedEventsMax, eventsMax, historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'
@@ -133,6 +133,17 @@ describe('the step history of a multi-step job', () => {
     queue.report('again', 0, { attempt: 1, failures: 1, of: 0, pauseMs: 60_000 })
     queue.send('approval')
     assert.deepEqual(queue.assigned(), [])
+  })
+
+  it('reserves limited room for the events that the job waits for @slow', () => {
+    const queue = new Queue().register()
+    const names = Array.from({ length: awaitedEventsMax - eventsMax + 1 }, (_, index) => `awaited${index}`)
+    for (const [position, name] of names.entries())
+      queue.report('record', position, { resets: position === 0 || undefined, kind: 'wait', name })
+    queue.report('record', names.length, { kind: 'wait', name: 'nap', isSleep: true })
+    for (let count = 0; count < eventsMax; count += 1) queue.send(`e${count}`)
+    const rejected = ['nap', 'other', ...names].filter((name) => queue.send(name) === 'full')
+    assert.deepEqual(rejected, ['nap', 'other', names.at(-1)])
   })
 
   it('is capped in size, and is deleted in batches when the job is cancelled @slow', () => {

@@ -252,6 +252,18 @@ add('an edit through an outbox that an earlier step has started', 'unapproved', 
 })
 differs('0.4.0', 'takes every caller in the client for the job itself')
 
+add('an awaited event after 1,000 unread events were carried over @slow', 'cancel', async (s) => {
+  await s.start(async (round, run) => {
+    if (round === 2) return run.waitFor('cancel')
+    await run.sleep('month', 5000)
+    return run.step('renew', (step) => s.replace(2, step.signal))
+  })
+  await s.ensemble.until(Promise.all(Array.from({ length: 1000 }, (_, index) => s.job.send(`seen ${index}`))))
+  await s.ensemble.advance(6000)
+  await s.send('cancel').then(() => s.finish(), s.log)
+})
+differs('0.4.0', 'rejects every further event')
+
 for (const place of ['in a step', 'after a step', 'through a namespace', 'through another member']) {
   add(
     `an unread event of a job that replaces itself ${place}`,
