@@ -46,8 +46,6 @@ import { StepTasks, type Task } from './step-tasks.ts'
 import { StepWaits, type Wait } from './step-waits.ts'
 import { historyFullError, StepWriter } from './step-writer.ts'
 
-export type { ChildJob, Step }
-
 /** How a job is put back after a step's failure. Such a failure never exhausts the job's own attempts. */
 export interface StepRetry {
   readonly failures: number
@@ -435,9 +433,9 @@ export class StepRunner {
     }
   }
 
-  #forget(call: Call): boolean {
+  #forget(call: Call): void {
     this.#nested.delete(call)
-    return this.#waits.remove(call.id)
+    this.#waits.remove(call.id)
   }
 
   get #unstarted(): Call[] {

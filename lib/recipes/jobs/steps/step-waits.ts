@@ -69,14 +69,14 @@ export class StepWaits {
     this.#schedule(wait)
   }
 
-  remove(id: string): boolean {
+  remove(id: string): void {
     const key = this.#keys.get(id)
     if (key !== undefined) {
       this.#deadlines.cancel(key)
       this.#timed.delete(key)
       this.#keys.delete(id)
     }
-    return this.pending.delete(id)
+    this.pending.delete(id)
   }
 
   /** Takes the times and deadlines from new history entries. */
