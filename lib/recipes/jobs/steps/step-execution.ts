@@ -9,6 +9,8 @@ import { valueBytesMax } from '../jobs-tree.ts'
 import { labelOf } from './step-errors.ts'
 import { registerStepSignal } from './step-handover.ts'
 import type { StepHost } from './step-host.ts'
+import { watchQuietly } from './step-promise.ts'
+import type { ScopedCaller } from './step-scope.ts'
 
 /** The argument of a step's function. */
 export interface Step {
@@ -62,6 +64,11 @@ class StepArgument implements Step {
   }
 }
 
+export interface StepFunction {
+  readonly fn: (step: Step) => unknown
+  readonly inScope: ScopedCaller
+}
+
 export class StepExecution {
   /** Whether the function may have stopped early, so that its outcome says nothing about the step. */
   isInterrupted = false
@@ -95,8 +102,13 @@ export class StepExecution {
     return this.#controller.signal
   }
 
-  /** Calls the function and encodes its result. Never rejects. */
-  async perform({ context, run }: StepHost, name: string, fn: (step: Step) => unknown): Promise<StepOutcome> {
+  /** Calls the function and encodes its result. `onOutcome` is called asynchronously, outside the step's scope. */
+  perform(
+    { context, run }: StepHost,
+    name: string,
+    { fn, inScope }: StepFunction,
+    onOutcome: (outcome: StepOutcome) => void,
+  ): void {
     const operations: MultiOperation[] = []
     let hasReturned = false
     const write = (...added: MultiOperation<unknown>[]): void => {
@@ -106,24 +118,40 @@ export class StepExecution {
         operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
       }
     }
-    this.step = new StepArgument(`${run.key}-${name}`, write, () => this.#getSignal(run))
-    let result: unknown
-    try {
-      result = await fn(this.step)
-    } catch (error) {
-      return { error }
-    } finally {
+    const step = new StepArgument(`${run.key}-${name}`, write, () => this.#getSignal(run))
+    this.step = step
+    const end = (outcome: StepOutcome): void => {
       hasReturned = true
+      onOutcome(outcome)
     }
+    let returned: Promise<unknown>
     try {
-      const value = encodeValue(context.codec, result)
-      if ((value?.length ?? 0) > valueBytesMax)
-        throw new RangeError(`it is ${value?.length} bytes, which exceeds the limit of ${valueBytesMax}`)
-      return { value, operations: operations.length === 0 ? undefined : operations }
-    } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : textOfError(cause)
-      const message = `the step has run, but its result cannot be stored with valueEncoding '${context.codec.name}': ${reason}`
-      return { error: new TypeError(message, { cause }), isFinal: true }
+      // A lazy thenable, such as a query builder, must start in the step's scope too.
+      returned = inScope(() => Promise.resolve(fn(step)))
+    } catch (error) {
+      returned = Promise.reject(error as Error)
     }
+    watchQuietly(
+      returned,
+      (result) => end(encodeResult(context, result, operations)),
+      (error) => end({ error }),
+    )
+  }
+}
+
+function encodeResult(
+  context: StepHost['context'],
+  result: unknown,
+  operations: readonly MultiOperation[],
+): StepOutcome {
+  try {
+    const value = encodeValue(context.codec, result)
+    if ((value?.length ?? 0) > valueBytesMax)
+      throw new RangeError(`it is ${value?.length} bytes, which exceeds the limit of ${valueBytesMax}`)
+    return { value, operations: operations.length === 0 ? undefined : operations }
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : textOfError(cause)
+    const message = `the step has run, but its result cannot be stored with valueEncoding '${context.codec.name}': ${reason}`
+    return { error: new TypeError(message, { cause }), isFinal: true }
   }
 }

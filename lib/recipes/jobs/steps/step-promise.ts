@@ -56,7 +56,11 @@ void Object.defineProperty(StepPromise.prototype, 'constructor', {
   },
 })
 
-/** Calls `listener` when the promise settles, without marking the promise as handled. */
-export function watchQuietly(promise: Promise<unknown>, listener: () => void = ignore): void {
-  void attach(() => promise.then(listener, listener))
+/** Calls a listener when the promise settles, without marking the promise as handled. */
+export function watchQuietly(
+  promise: Promise<unknown>,
+  onValue: (value: unknown) => void = ignore,
+  onError: (error: unknown) => void = onValue,
+): void {
+  void attach(() => promise.then(onValue, onError))
 }

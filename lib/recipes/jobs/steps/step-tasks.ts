@@ -12,15 +12,12 @@ import { backoffAfter } from '../jobs-tree.ts'
 import type { StepAttempts } from './step-attempts.ts'
 import type { Call, StepCalls } from './step-calls.ts'
 import { describeStepError, encodeError } from './step-errors.ts'
-import { type Step, StepExecution, type StepOutcome } from './step-execution.ts'
+import { StepExecution, type StepFunction, type StepOutcome } from './step-execution.ts'
 import type { StepHost } from './step-host.ts'
-import type { ScopedCaller } from './step-scope.ts'
 import type { StepWriter } from './step-writer.ts'
 
-export interface Task {
+export interface Task extends StepFunction {
   readonly call: Call
-  readonly fn: (step: Step) => unknown
-  readonly inScope: ScopedCaller
   /** The step's own `attempts` option. */
   readonly attempts: number | undefined
   /** Whether the start of the next execution has been noted. */
@@ -213,9 +210,7 @@ export class StepTasks {
     task.isArchived = false
     this.executing.set(task, execution)
     this.#executingByName.set(task.call.name, execution.own)
-    void task
-      .inScope(() => execution.own.perform(host, task.call.name, task.fn))
-      .then((outcome) => this.#settle(task, execution, outcome))
+    execution.own.perform(host, task.call.name, task, (outcome) => this.#settle(task, execution, outcome))
     this.#claimBackoff(execution)
   }
 
