@@ -82,6 +82,9 @@ export class MemberStore {
   /** The size of the log that no finished checkpoint covers. */
   #logBytes = 0
   #hasWarnedOfCheckpoint = false
+  /** Whether the store has returned data or completed a commit. */
+  #hasHeldData = false
+  #commitError: unknown
 
   constructor(options: MemberOptions, diagnostics: MemberDiagnostics, handlers: MemberStoreHandlers) {
     this.#options = options
@@ -102,7 +105,8 @@ export class MemberStore {
     try {
       if (!storage.durable) return { stored: await storage.open(), damage: undefined }
       const again = isAgain ? storage.readBack?.(recovery.take) : undefined
-      const stored = await (again ?? storage.open(recovery.take))
+      const stored = checkStored(await (again ?? storage.open(recovery.take)))
+      this.#hasHeldData ||= !isEmpty(stored)
       if (storage.measureSpace !== undefined) await this.disk.measure()
       return { stored, damage: undefined, recovery }
     } catch (error) {
@@ -122,12 +126,17 @@ export class MemberStore {
     // A store that had data and is now empty was deleted, so restore it from the other members. Bootstrapping a new
     // ensemble instead could grant locks that are still held.
     if (hadEnsemble && this.#options.storage.durable && isEmpty(opened.stored))
-      return this.#toRestore(
-        new CoordError('COORD_STORE_DAMAGED', 'the store was deleted while this member was using it'),
-      )
+      return this.#toRestore(this.#emptyStoreError())
     // Verify that the store is writable before the other members rely on this member again.
     await this.#commit({})
     return opened
+  }
+
+  #emptyStoreError(): CoordError {
+    const cause = this.#commitError
+    if (this.#hasHeldData || cause === undefined)
+      return new CoordError('COORD_STORE_DAMAGED', 'the store was deleted while this member was using it')
+    return new CoordError('COORD_STORE_DAMAGED', `the first commit to the store failed: ${messageOf(cause)}`, { cause })
   }
 
   /**
@@ -268,10 +277,12 @@ export class MemberStore {
     const since = clock.now()
     try {
       await storage.commit(change)
+      this.#hasHeldData = true
       if (change.checkpoint === undefined) return
       this.#failedCheckpoints = 0
       this.#hasWarnedOfCheckpoint = false
     } catch (error) {
+      this.#commitError = error
       if (this.committer.isCheckpointing || change.checkpoint !== undefined)
         this.#retryAt = clock.now() + backoffMs(checkpointRetryMs, this.#failedCheckpoints++)
       throw error
@@ -301,6 +312,14 @@ export class MemberStore {
     )
     return committer
   }
+}
+
+/** Rejects a malformed result of a custom adapter, which would otherwise be reported as damage or an internal error. */
+function checkStored(stored: StoredState | undefined): StoredState {
+  if (typeof stored?.values?.get === 'function' && stored.records !== undefined) return stored
+  throw new TypeError(
+    "the storage adapter's open() and readBack() must resolve with { values, checkpoint, records }: a Map, a checkpoint or undefined, and an array",
+  )
 }
 
 function isEmpty({ values, checkpoint, records }: StoredState): boolean {

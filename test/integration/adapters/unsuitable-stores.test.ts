@@ -41,3 +41,29 @@ describe('a store that a member would not write to', () => {
     assert.deepEqual(warnings.messages, [])
   })
 })
+
+describe('a broken custom store', () => {
+  const join = (broken: object): Promise<unknown> =>
+    joinEnsemble({
+      storage: {
+        durable: true,
+        open: async () => ({ values: new Map(), checkpoint: undefined, records: [] }),
+        commit: async () => {},
+        close: async () => {},
+        ...broken,
+      },
+    })
+
+  it('is reported with the error of its first commit', async () => {
+    const cause = new Error('no such table')
+    await assert.rejects(join({ commit: () => Promise.reject(cause) }), {
+      message: /first commit .* no such table/,
+      cause,
+    })
+  })
+
+  it('is reported if open() resolves with the wrong shape', async () => {
+    for (const stored of [undefined, { values: {}, records: [] }, { values: new Map() }])
+      await assert.rejects(join({ open: async () => stored }), /adapter's open\(\)/)
+  })
+})
