@@ -28,7 +28,7 @@ const pollMs = 100
 interface Successor {
   readonly options: Pick<SessionOpening, 'isStopping'>
   predecessorZxid: Zxid | undefined
-  checkPredecessors(): void
+  advance(): void
 }
 
 interface Predecessor {
@@ -70,7 +70,7 @@ export class Predecessors {
     if (leftMs <= 0) return
     wait.stopTimer = this.#clock.setTimer(Math.min(leftMs, pollMs), () => {
       this.#awaitStop(successor, wait, lostAt)
-      successor.checkPredecessors()
+      successor.advance()
     })
   }
 
@@ -117,7 +117,7 @@ export class Predecessors {
 
   /** Called after an entry has attached, released or ended a session. */
   onChanged(id: SessionId): void {
-    for (const successor of [...(this.#successors.get(id) ?? [])]) successor.checkPredecessors()
+    for (const successor of [...(this.#successors.get(id) ?? [])]) successor.advance()
   }
 
   /** Called under a new leader, which may not have received the submitted expiries. */
