@@ -9,6 +9,7 @@ import type { EvaluationContext } from '../tree/evaluate.ts'
 import { failure } from '../tree/failure.ts'
 import type { ErrorResult } from '../tree/operation.ts'
 import { isNodeName } from '../tree/path.ts'
+import { isShared } from '../tree/shared-acl.ts'
 import { featureLevel, featureLevels } from '../zab/features.ts'
 import { fullUntil, isCarried, ownList, withOwnList } from './key-periods.ts'
 import type { KeyTable } from './key-table.ts'
@@ -84,11 +85,20 @@ export class LimitOperation {
     if (this.#isLevel4) return undefined
     const keys = [...items, ...back].map(({ key }) => key)
     if (!keys.every(isNodeName)) return failure('COORD_BAD_ARGUMENTS', this.#path)
-    const { tree, identities } = this.#context
-    // Refunds and resets require delete permission, because they remove permits that other sessions may have consumed.
-    const mayRemove = back.length === 0 || isPermitted(tree.findNearest(this.#path).node.acl, 'd', identities)
+    const mayRemove = back.length === 0 || this.#mayRemove()
     const isAllowed = mayRemove && !keys.some((key) => this.#legacy?.isProtected(key) === true)
     return isAllowed ? undefined : failure('COORD_NO_AUTH', this.#path)
+  }
+
+  /**
+   * Refunds and resets require delete permission, because they remove permits that other sessions may have consumed. A
+   * shared ancestor does not withhold it: its ACL belongs to another recipe, and the session could create the limit's
+   * node itself.
+   */
+  #mayRemove(): boolean {
+    const context = this.#context
+    const { path, node } = context.tree.findNearest(this.#path)
+    return isPermitted(node.acl, 'd', context.identities) || (path !== this.#path && isShared(context, node.acl))
   }
 
   /** Whether the key has no unexpired permits. Granting a permit would then add a key, which counts towards quotas. */

@@ -7,7 +7,7 @@ import type { MultiReadResult } from '../../api/results.ts'
 import { CoordError } from '../../base/errors.ts'
 import { hasCode, ignoring, type NodeContent, type RecipeSession, type Stat } from './context.ts'
 import { below, nameOf, parentOf } from './paths.ts'
-import { type AncestorContext, ancestorAcls, isAboveRecipe } from './shared-ancestors.ts'
+import { type AncestorContext, ancestorAcls, isAboveRecipe, unshareRecipePath } from './shared-ancestors.ts'
 import { untilAborted } from './waiting.ts'
 
 type Created = { readonly path: string; readonly stat: Stat }
@@ -29,7 +29,25 @@ let callCount = 0
  * A session's sequential nodes are numbered in the order of the calls, unless another session creates the parent
  * between two of them.
  */
-export async function createIn(
+export function createIn(
+  context: AncestorContext,
+  session: RecipeSession,
+  parent: string,
+  name: string,
+  data: Uint8Array | undefined,
+  options: Omit<CreateOptions, 'parents'>,
+): Promise<Created> {
+  const unshared = unshareRecipePath(context, session, parent)
+  const created = createInOrder(context, session, parent, name, data, options)
+  if (unshared === undefined) return created
+  return created.then(async (node) => {
+    // The caller must learn of its node even if the signal aborts.
+    await untilAborted(unshared, options.signal).catch(() => {})
+    return node
+  })
+}
+
+async function createInOrder(
   context: AncestorContext,
   session: RecipeSession,
   parent: string,
@@ -47,7 +65,7 @@ export async function createIn(
   if (isAboveRecipe(context, path))
     return (
       (await tryWithParents(context, session, path, parent, data, options)) ??
-      createIn(context, session, parent, name, data, options)
+      createInOrder(context, session, parent, name, data, options)
     )
   if (options.mode?.includes('sequential') !== true) return createUnordered()
 
@@ -80,6 +98,7 @@ export async function createPersistent(
   signal: AbortSignal | undefined,
 ): Promise<Created> {
   if (session.acl === undefined) return session.createWithStat(path, data, { parents: true, signal })
+  await untilAborted(Promise.resolve(unshareRecipePath(context, session, parentOf(path))), signal)
   const created = await tryWithParents(context, session, path, parentOf(path), data, { signal }, path.length)
   return created ?? createPersistent(context, session, path, data, signal)
 }

@@ -6,7 +6,8 @@
  * permission would expose the nodes themselves.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { type Acl, creatorsOf, withCreators } from '../../core/tree/acl.ts'
+import { type Acl, creatorsOf } from '../../core/tree/acl.ts'
+import { withCreators, withoutCreators } from '../../core/tree/shared-acl.ts'
 import { parentOf } from './paths.ts'
 
 export type AncestorContext = Pick<RecipeContext, 'root' | 'recipePaths' | 'protectedNamespace'>
@@ -34,12 +35,42 @@ export async function ancestorAcls(
   const { acl } = session
   if (top === undefined || !isAboveRecipe(context, top)) return []
   const inherited = await session.getCreators(parentOf(top), { signal })
-  const namespaceAcl = context.protectedNamespace?.acl
   return missing.map((path) => {
     if (!isAboveRecipe(context, path)) return undefined
-    if (!isInProtectedNamespace(context, path)) return withCreators(acl, inherited)
-    return namespaceAcl === acl ? undefined : withCreators(acl, creatorsOf(namespaceAcl))
+    return isInProtectedNamespace(context, path) ? protectedAncestorAcl(context, acl) : withCreators(acl, inherited)
   })
+}
+
+/** Returns the ACL of an ancestor inside a namespace with a `recipeAcl`, which is shared only with that ACL's creators. */
+export function protectedAncestorAcl({ protectedNamespace }: AncestorContext, acl: Acl): Acl {
+  if (protectedNamespace === undefined || protectedNamespace.acl === acl) return acl
+  return withCreators(acl, creatorsOf(protectedNamespace.acl))
+}
+
+/** By session and path: the running calls of `unshareRecipePath`, which a burst of writes shares. */
+const unsharing = new WeakMap<RecipeSession, Map<string, Promise<void>>>()
+
+/**
+ * Stops other identities from creating in the recipe's own path, if a recipe further down has created that path as a
+ * shared ancestor. `written` is the node that the caller is writing. Never rejects: a path that is missing or belongs
+ * to another identity stays as it is.
+ */
+export function unshareRecipePath(
+  { recipePaths }: AncestorContext,
+  session: RecipeSession,
+  written: string,
+): Promise<void> | undefined {
+  const path = recipePaths?.find((own) => own !== '' && `${written}/`.startsWith(`${own}/`))
+  if (path === undefined) return undefined
+  const running = unsharing.get(session) ?? new Map<string, Promise<void>>()
+  const unshare = async (): Promise<void> => {
+    const { acl, stat } = await session.getAcl(path)
+    const own = withoutCreators(acl)
+    if (own !== acl) await session.setAcl(path, own, stat)
+  }
+  const forget = (): void => void running.delete(path)
+  if (!running.has(path)) unsharing.set(session, running.set(path, unshare().then(forget, forget)))
+  return running.get(path)
 }
 
 /** Counts the nearest ancestors of `path` that must not inherit any permission. */

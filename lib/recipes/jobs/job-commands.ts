@@ -2,9 +2,12 @@
 import { hasJobCommands } from '../../api/recipe-context.ts'
 import { CoordError } from '../../base/errors.ts'
 import { eventsMax } from '../../core/jobs/step-records.ts'
+import type { Acl } from '../../core/tree/acl.ts'
 import type { DecisionRequest, JobCommandOutcome } from '../../core/tree/decisions.ts'
-import { hasCode, type RecipeContext, type RecipeSession, untilFeatureLevelKnown } from '../common/context.ts'
-import { nameOf } from '../common/paths.ts'
+import { featureLevels } from '../../core/zab/features.ts'
+import { hasCode, ignoring, type RecipeContext, type RecipeSession, untilFeatureLevelKnown } from '../common/context.ts'
+import { nameOf, parentOf } from '../common/paths.ts'
+import { ancestorAcls } from '../common/shared-ancestors.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { fullError } from './submit-unbatched.ts'
 
@@ -37,6 +40,7 @@ export async function sendCommands(
   root: string,
   commands: readonly JobCommand[],
   signal?: AbortSignal,
+  requestedAcl: Acl = session.acl,
 ): Promise<readonly JobCommandResult[]> {
   throwIfAborted(signal)
   const complete = commands.map(({ action, name, czxid = 0n, key = '', data = new Uint8Array(0) }) => ({
@@ -48,7 +52,7 @@ export async function sendCommands(
   }))
   // Omit the session's ACL if the batch only cancels jobs or sends events to jobs. The nodes that those commands create
   // inherit the job's ACL.
-  const acl = commands.every(({ action }) => action === 'cancel' || action === 'send') ? undefined : session.acl
+  const acl = commands.every(({ action }) => action === 'cancel' || action === 'send') ? undefined : requestedAcl
   try {
     const { results } = await untilAborted(session.decide(root, { of: 'jobCommands', commands: complete }, acl), signal)
     return results.map(({ outcome, czxid }, index) => {
@@ -72,6 +76,22 @@ export async function sendCommand(
 ): Promise<JobCommandResult> {
   const [result] = await sendCommands(session, root, [command], signal)
   return result as JobCommandResult
+}
+
+/** Registers a worker regardless of quotas, and creates the queue's root if necessary. Resolves with whether it did. */
+export async function registerOverQuota(
+  context: RecipeContext,
+  session: RecipeSession,
+  root: string,
+  name: string,
+  data: Uint8Array,
+): Promise<boolean> {
+  if (!hasJobCommands(session)) return false
+  // Below this level, the command would give the ACL of the root's parent to all of its nodes.
+  const shared = (session.level ?? 0) >= featureLevels['0.5.0'] ? [parentOf(root)] : []
+  const acls = await ancestorAcls(context, session, shared, undefined).catch(ignoring('COORD_NO_NODE'))
+  const [result] = await sendCommands(session, root, [{ action: 'register', name, data }], undefined, acls?.[0])
+  return result?.outcome === 'applied'
 }
 
 export const stepsUnsupportedError = (): CoordError =>

@@ -21,6 +21,19 @@ describe('with release 0.4.0', () => {
     assert.ok((await coord.lock('/locks/mails')).held)
   })
 
+  it('a current member applies the old permission rules to shared ancestors', async () => {
+    const [first = 0, second = 0] = await freePorts(2)
+    const shared = { ...options, peers: [`ws://127.0.0.1:${first}`] }
+    await using leader = await (await released('0.4.0')).joinEnsemble({ ...shared, listen: { port: first } })
+    await using coord = await joinEnsemble({ ...shared, listen: { port: second }, role: 'observer' })
+    await coord.addAuth('digest', 'payroll:1')
+    await coord.lock('/locks/salaries', { acl })
+    const other = await coord.openSession()
+    const path = await other.create('/locks/node')
+    await assert.rejects(other.delete(path), { code: 'COORD_NO_AUTH' })
+    assert.deepEqual((await other.getAcl(path)).acl, (await leader.getAcl(path)).acl)
+  })
+
   it('a current member under an old leader ends a lost session, given its password', async () => {
     const [first = 0, second = 0] = await freePorts(2)
     const shared = { ...options, peers: [`ws://127.0.0.1:${first}`] }

@@ -59,7 +59,9 @@ async function pathsBelow(client: Client, path: string): Promise<string[]> {
 async function sharedPaths(owner: Client, path = ''): Promise<string[]> {
   const shared: string[] = []
   for (const at of await pathsBelow(owner, path)) {
-    const entries = (await owner.getAcl(at)).acl.filter(({ scheme }) => scheme === 'world')
+    const entries = (await owner.getAcl(at)).acl.filter(
+      ({ scheme, permissions }) => scheme === 'world' && permissions !== '',
+    )
     if (entries.length === 0) continue
     assert.deepEqual(entries, [{ scheme: 'world', id: 'anyone', permissions: 'c' }], at)
     shared.push(at)
@@ -107,11 +109,86 @@ describe('the ancestors of a recipe with an ACL', () => {
     })
   }
 
-  test('are shared with the identities of the recipeAcl of their namespace', async (payroll, shop) => {
-    const recipeAcl = [...acl, { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cdrwa' }]
-    await payroll.namespace('/app', { recipeAcl }).lock('/locks/salaries', { acl })
-    assert.deepEqual(await sharedPaths(payroll), [])
-    await shop.lock('/app/locks/mails')
-    assert.equal(await codeOf(shop.tryLock('/app/locks/salaries')), 'COORD_NO_AUTH')
+  for (const recipe of ['lock', 'topic'])
+    test(`are shared with the identities of the recipeAcl of their namespace (${recipe})`, async (payroll, shop) => {
+      const use = recipes[recipe] ?? assert.fail()
+      const recipeAcl = [...acl, { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cdrwa' }]
+      await use(payroll.namespace('/app', { recipeAcl }), 'salaries', { acl })
+      assert.deepEqual(await sharedPaths(payroll), [])
+      await use(shop.namespace('/app'), 'mails')
+      assert.equal(await codeOf(shop.create('/app/a/b/salaries/child')), 'COORD_NO_AUTH')
+    })
+
+  test('are shared by a worker that registers over quota', async (payroll, shop) => {
+    await payroll.create('/app')
+    await payroll.setQuota('/app', { hardCount: 1 })
+    await payroll
+      .namespace('/app')
+      .jobs('salaries', { acl })
+      .work(() => 1)
+    await payroll.deleteQuota('/app')
+    assert.deepEqual(await sharedPaths(payroll, '/app'), ['/app/jobs'])
+    await shop.namespace('/app').jobs('mails').submit(1)
+  })
+
+  for (const recipe of [
+    'tryLock',
+    'semaphore',
+    'elect',
+    'queue',
+    'doubleBarrier',
+    'treeCache',
+    'names',
+    'group',
+    'workers',
+  ])
+    test(`are no longer shared once they are the path of a protected ${recipe}`, async (payroll, shop) => {
+      await payroll.counter('/a/salaries/inner', { acl }).add()
+      await recipes[recipe]?.(payroll, 'salaries', { acl })
+      assert.equal(await codeOf(shop.create('/a/salaries/forged')), 'COORD_NO_AUTH')
+      await shop.create('/a/mails')
+    })
+
+  test('let another identity remove its own barriers and nodes', async (payroll, shop) => {
+    await payroll.barrier('/a/salaries', { acl }).set()
+    for (const options of [{}, { acl }]) {
+      const barrier = shop.barrier('/a/mails', options)
+      await barrier.set()
+      await Promise.all([barrier.wait(), barrier.remove(), barrier.remove()])
+    }
+    await shop.delete(await shop.create('/a/worker', 1, { mode: 'ephemeral' }))
+    await shop.create('/a/deep/node', 1, { parents: true })
+    await shop.delete('/a/deep', { recursive: true })
+  })
+
+  test("do not let a producer that the recipe's ACL names delete its nodes", async (payroll, shop) => {
+    const producer = { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cr' }
+    await payroll.lock('/a/salaries', { acl: [...acl, producer] })
+    assert.equal(await codeOf(shop.delete(await shop.create('/a/audit'))), 'COORD_NO_AUTH')
+  })
+
+  test('let another identity delete no other node', async (payroll, shop) => {
+    await payroll.barrier('/a/salaries', { acl }).set()
+    for (const path of ['/a/open', '/a/forged']) await payroll.create(path)
+    await shop.setAcl('/a/forged', (await shop.getAcl(await shop.create('/a/mails'))).acl)
+    for (const path of ['/a/salaries', '/a/open', '/a/forged'])
+      assert.equal(await codeOf(shop.delete(path)), 'COORD_NO_AUTH', path)
+    await shop.barrier('/a/orders', { acl }).set()
+    assert.equal(await codeOf((await shop.openSession()).delete('/a/orders')), 'COORD_NO_AUTH')
+  })
+
+  test('let another identity reset its rate limit, but not the protected one', async (payroll, shop) => {
+    const rate = { limit: 1, perMs: 60_000 }
+    await payroll.rateLimit('salaries', { ...rate, acl }).take('key')
+    await shop.rateLimit('mails', rate).take('key')
+    await shop.rateLimit('mails', rate).reset('key')
+    assert.equal(await codeOf(shop.rateLimit('salaries', rate).reset('key')), 'COORD_NO_AUTH')
+  })
+
+  test("are not confused with an application's node that only permits creating", async (payroll, shop) => {
+    await payroll.create('/limits', 1, { acl: [...acl, { scheme: 'world', id: 'anyone', permissions: 'c' }] })
+    await payroll.lock('/limits', { acl })
+    assert.equal(await codeOf(shop.delete(await shop.create('/limits/node'))), 'COORD_NO_AUTH')
+    assert.equal(await codeOf(shop.rateLimit('mails', { limit: 1, perMs: 1000 }).reset('key')), 'COORD_NO_AUTH')
   })
 })
