@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Copies } from '../mutants/copy.ts'
+import { Copy } from '../mutants/copy.ts'
 import { coreMutants } from '../mutants/table.ts'
 import { type Bounds, defaultBounds } from '../search/bounds.ts'
 import type { Result } from '../search/search.ts'
@@ -26,17 +26,19 @@ const bugs: readonly (readonly [id: string, bounds: Bounds, check: string])[] = 
 ]
 
 describe('the exhaustive state search', () => {
-  let copies: Copies
-  before(() => {
-    copies = new Copies()
+  // Each mutant needs a directory of its own, because this process caches the modules that it imports.
+  let copy: Copy
+  beforeEach(() => {
+    copy = new Copy()
   })
-  after(() => copies.remove())
+  afterEach(() => copy.remove())
 
   for (const [id, bounds, check] of bugs) {
     const mutant = coreMutants.find((each) => each.id === id)
     it(`kills mutant ${id} with fault injection ${bounds === small ? 'disabled' : 'enabled'}: ${mutant?.title}`, async () => {
       assert.ok(mutant !== undefined)
-      const file = pathToFileURL(join(copies.make(mutant), 'test/simulation/search/search.ts')).href
+      copy.apply(mutant)
+      const file = pathToFileURL(join(copy.folder, 'test/simulation/search/search.ts')).href
       const { found } = ((await import(file)) as { search(this: void, bounds: Bounds): Result }).search(bounds)
       assert.equal(found?.check, check)
       assert.ok(found.events.length > 0)
