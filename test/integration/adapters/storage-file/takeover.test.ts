@@ -6,7 +6,7 @@ import type { Files, OpenFile } from '../../../../adapters/storage-file/files.ts
 import { GuardedStorage } from '../../../../adapters/storage-shared/guarded-storage.ts'
 import type { Storage, StorageChange } from '../../../../lib/ports/index.ts'
 import { Model, plain, record, script } from './model.ts'
-import { errorOf, nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
+import { errorOf, everythingSurvives, nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
 
 const segmentBytes = 0x2000
 
@@ -25,9 +25,9 @@ class FreezingProcess {
     this.thaw = resolve
   })
 
-  constructor(disk: VirtualFileDisk) {
+  constructor(disk: VirtualFileDisk, scope = 'first') {
     const files = disk.files()
-    this.storage = storageIn('first', {
+    this.storage = storageIn(scope, {
       ...files,
       list: () => this.#run('list', () => files.list()),
       syncDirectory: () => this.#run('sync', () => files.syncDirectory()),
@@ -201,6 +201,34 @@ describe('FileStorage when another process takes ownership of the directory', ()
     await first.storage.close()
     assert.deepEqual(await zxidsAfterCrash(disk), [10n])
   })
+
+  // The larger record does not fit into the current segment.
+  for (const bytes of [10, 3900])
+    it(`survives a crash during a takeover that a late checkpoint frame with ${bytes} bytes has raced @slow`, async () => {
+      const disk = new VirtualFileDisk()
+      const first = new FreezingProcess(disk)
+      await first.storage.open()
+      await first.storage.commit({ append: [record(1)], stage: { zxid: 1n, from: 0, chunks: [new Uint8Array(9)] } })
+      await setImmediate()
+      first.freezesAt = (operation) => operation.startsWith('write journal')
+      const commit = first.storage.commit({ checkpoint: { zxid: 1n, chunks: 1 }, append: [record(2, bytes)] })
+      await setImmediate()
+      // The new owner has read the log, and is about to copy it.
+      const second = new FreezingProcess(disk, 'second')
+      second.freezesAt = (operation) => operation.startsWith('open spare')
+      const opening = second.storage.open()
+      await setImmediate()
+      assert.ok(first.isFrozen && second.isFrozen)
+      first.thaw()
+      await assert.rejects(commit, { code: 'COORD_STORE_LOCKED' })
+      const crashes: [string, VirtualFileDisk][] = []
+      disk.onOperation = (at) =>
+        void crashes.push([at, disk.after(nothingSurvives)], [at, disk.after(everythingSurvives)])
+      second.thaw()
+      await opening
+      for (const [at, crashed] of crashes)
+        assert.match(await zxidsAfterCrash(crashed).then(String, String), /^1(,2)?$/, at)
+    })
 
   it("fences the previous owner's pending write even if the first attempt to take over fails", async () => {
     for (let index = 0, hasFailed = true; hasFailed; index += 1) {
