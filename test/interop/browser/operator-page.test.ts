@@ -53,6 +53,7 @@ describe('the dashboard in Chromium', () => {
   it('shows the quorum, the leader, and lock holders and waiters', async () => {
     await page.until(hasQuorum)
     await untilMatches(/3 of 3[\s\S]*orders-\d[\s\S]*100,0\d\d/, "document.querySelector('.facts').innerText")
+    await untilMatches(/Memory\s+[\d.]+ MiB of [\d.,]+ [MGT]iB/i, "document.querySelector('.facts').innerText")
     const [first, second, third] = fleet
     await open('locks')
     await untilMatches(new RegExp(`orders-1 pid ${first.pid} .* orders-2 pid ${second.pid}`), row('/locks/ledger'))
