@@ -153,7 +153,7 @@ class LevelStore implements Store {
   async measureSpace(): Promise<StorageSpace | undefined> {
     const space = this.#directory && (await measureDirectory(this.#directory.location))
     // A compaction writes its output before it deletes its input.
-    return space && { ...space, logReserveBytes: (space.freeBytes + space.usedBytes) / 2 }
+    return space && { ...space, logReserveBytes: 0.55 * (space.freeBytes + space.usedBytes), compresses: true }
   }
 
   /** Frees the space of the previous checkpoint and the purged log, which LevelDB would keep for an unknown time. */

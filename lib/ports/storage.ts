@@ -116,4 +116,6 @@ export interface StorageSpace {
   readonly usedBytes: number
   /** The space that a short log needs. */
   readonly logReserveBytes: number
+  /** Whether the store compresses its files. */
+  readonly compresses?: boolean
 }

@@ -29,8 +29,11 @@ const heapPerChangeMax = 700
 export const memoryShareOf = (used: StateSize, budget: StateSize): number =>
   Math.max(used.heap / budget.heap, used.memory / budget.memory)
 
+/** Rejections start at 98% of the disk budget, because exceeding it only postpones a checkpoint. */
+const diskShareOf = (used: StateSize, budget: StateSize): number => 1 + 5 * (used.disk / budget.disk - 1)
+
 const shareOf = (used: StateSize, budget: StateSize): number =>
-  Math.max(memoryShareOf(used, budget), used.disk / budget.disk)
+  Math.max(memoryShareOf(used, budget), diskShareOf(used, budget))
 
 /** Expresses the limits for the heap and for all memory as one size, for data of the current shape. */
 export const memoryBytesOf = (used: StateSize, budget: StateSize): number =>
@@ -112,8 +115,8 @@ export class Budgets {
       }
       // A full disk stops its member but not the application, so it is enough that a quorum has room.
       const voter = voters.toSorted((a, b) => budgetOf(b).disk - budgetOf(a).disk)[Math.floor(voters.length / 2)]
-      if (voter === undefined || used.disk / budgetOf(voter).disk < highest) continue
-      highest = used.disk / budgetOf(voter).disk
+      if (voter === undefined || diskShareOf(used, budgetOf(voter)) < highest) continue
+      highest = diskShareOf(used, budgetOf(voter))
       budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data, its next checkpoint and the log)`
     }
     return budget === undefined

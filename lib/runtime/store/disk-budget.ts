@@ -4,13 +4,15 @@
  */
 import { bytesText } from '../../base/byte-text.ts'
 import { unlimited } from '../../core/zab/budgets.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Storage, StorageSpace } from '../../ports/storage.ts'
+import type { MemberOptions } from '../member-options.ts'
 
 const measureIntervalMs = 1000
 /** Smaller changes of the budget are not announced to the other members. */
-const changeShareMin = 0.02
+const changeShareMin = 0.005
 const warningShare = 0.75
+const sampleBytesMin = 2 ** 20
 
 /** The bytes of the previous checkpoint, of the log since then, and of the next checkpoint. */
 export interface StoreSizes {
@@ -27,23 +29,35 @@ export interface DiskBudgetHandlers {
 export class DiskBudget {
   /** The maximum size of a checkpoint. */
   bytes: number = unlimited
-  readonly #storage: Storage
+  /** Undefined if there is no budget. */
+  readonly #measureSpace: Storage['measureSpace']
   readonly #clock: Clock
   readonly #handlers: DiskBudgetHandlers
+  /** The space, in bytes before compression. */
   #space: StorageSpace | undefined
   #measureAt = Number.NEGATIVE_INFINITY
-  #hasWarned = false
+  #isMeasuring = false
+  /** The size of the checkpoint and the log before compression: now, and when the next measurement is due. */
+  #storedBytes = 0
+  #measureAtBytes = 0
+  #isLow = false
+  #timer: Timer | undefined
 
-  constructor(storage: Storage, clock: Clock, handlers: DiskBudgetHandlers) {
-    this.#storage = storage
+  constructor({ storage, clock, memoryBudget }: MemberOptions, handlers: DiskBudgetHandlers) {
+    this.#measureSpace = memoryBudget === Number.POSITIVE_INFINITY ? undefined : storage.measureSpace?.bind(storage)
     this.#clock = clock
     this.#handlers = handlers
   }
 
   /** Never rejects. A volume that cannot be measured has no budget. */
-  async measure(): Promise<void> {
-    this.#measureAt = Number.POSITIVE_INFINITY
-    this.#space = await this.#storage.measureSpace?.().catch(() => undefined)
+  async measure(storedBytes: number): Promise<void> {
+    this.#isMeasuring = true
+    this.#storedBytes = storedBytes
+    const space = await this.#measureSpace?.().catch(() => undefined)
+    this.#space = space?.compresses === true ? uncompressed(space, Math.min(storedBytes, this.#storedBytes)) : space
+    // New data may compress worse.
+    this.#measureAtBytes = space?.compresses === true ? storedBytes + space.freeBytes / 32 : unlimited
+    this.#isMeasuring = false
     this.#measureAt = this.#clock.now() + measureIntervalMs
     const bytes = Math.max(1, Math.min(unlimited, Math.floor((this.#capacity - this.#logReserve) / 2)))
     if (Math.abs(bytes - this.bytes) <= changeShareMin * bytes) return
@@ -51,9 +65,11 @@ export class DiskBudget {
     this.#handlers.budgetChanged()
   }
 
-  /** Renews an old measurement in the background. */
-  refresh(): void {
-    if (this.#storage.measureSpace !== undefined && this.#clock.now() >= this.#measureAt) void this.measure()
+  /** Renews an outdated measurement in the background. */
+  refresh(storedBytes: number = this.#storedBytes): void {
+    this.#storedBytes = storedBytes
+    if (this.#measureSpace === undefined || this.#isMeasuring) return
+    if (storedBytes > this.#measureAtBytes || this.#clock.now() >= this.#measureAt) void this.measure(storedBytes)
   }
 
   /** Whether the next checkpoint fits. Files that the store is still removing count as free. */
@@ -73,13 +89,26 @@ export class DiskBudget {
     return previous + log + next + 0.75 * this.#logReserve >= this.#capacity
   }
 
-  warnIfLow(dataBytes: number): void {
-    const isLow = dataBytes >= (this.#hasWarned ? 0.8 : 1) * warningShare * this.bytes
-    if (isLow && !this.#hasWarned)
+  /** Warns if space is low, and then keeps measuring, because another program may free space while nobody writes. */
+  check(dataBytes: number): void {
+    const isLow = dataBytes >= (this.#isLow ? 0.8 : 1) * warningShare * this.bytes
+    if (isLow && !this.#isLow)
       this.#handlers.warn(
         `the store's volume is enough for ${bytesText(this.bytes)} of data, and the data takes about ${bytesText(dataBytes)}. A store needs twice its data plus the log: enlarge the volume or delete data, or growth will be rejected`,
       )
-    this.#hasWarned = isLow
+    this.#isLow = isLow
+    if (!isLow) this.stop()
+    else
+      this.#timer ??= this.#clock.setTimer(measureIntervalMs, () => {
+        this.#timer = undefined
+        this.refresh()
+        this.check(dataBytes)
+      })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
   }
 
   get #capacity(): number {
@@ -87,6 +116,12 @@ export class DiskBudget {
   }
 
   get #logReserve(): number {
-    return Math.min(this.#space?.logReserveBytes ?? 0, this.#capacity / 2)
+    return Math.min(this.#space?.logReserveBytes ?? 0, 0.55 * this.#capacity)
   }
+}
+
+/** Assumes that further data compresses as well as the stored data. */
+function uncompressed({ freeBytes, usedBytes, logReserveBytes }: StorageSpace, storedBytes: number): StorageSpace {
+  const ratio = Math.max(1, storedBytes / Math.max(usedBytes, sampleBytesMin))
+  return { freeBytes: ratio * freeBytes, usedBytes: ratio * usedBytes, logReserveBytes: ratio * logReserveBytes }
 }

@@ -90,7 +90,7 @@ export class MemberStore {
     this.#options = options
     this.#diagnostics = diagnostics
     this.#handlers = handlers
-    this.disk = new DiskBudget(options.storage, options.clock, handlers)
+    this.disk = new DiskBudget(options, handlers)
     this.checkpoints = new CheckpointPolicy(options.limits, options.name)
     this.committer = this.#newCommitter(false)
   }
@@ -107,7 +107,8 @@ export class MemberStore {
       const again = isAgain ? storage.readBack?.(recovery.take) : undefined
       const stored = checkStored(await (again ?? storage.open(recovery.take)))
       this.#hasHeldData ||= !isEmpty(stored)
-      if (storage.measureSpace !== undefined) await this.disk.measure()
+      if (storage.measureSpace !== undefined)
+        await this.disk.measure(stored.records.reduce((sum, { bytes }) => sum + bytes.length, recovery.checkpointBytes))
       return { stored, damage: undefined, recovery }
     } catch (error) {
       if (hasCode(error, 'COORD_STORE_DAMAGED')) return this.#toRestore(error)
@@ -170,6 +171,7 @@ export class MemberStore {
   /** Suspends automatic checkpoints until `begin` is called again. */
   rest(): void {
     this.#isResting = true
+    this.disk.stop()
     this.#quietTimer?.cancel()
     this.#quietTimer = undefined
   }
@@ -184,7 +186,6 @@ export class MemberStore {
     const bytes = weightOf(change.append)
     this.checkpoints.noteAppended(bytes)
     this.#logBytes += bytes
-    this.disk.refresh()
   }
 
   #noteDoubt(doubtedAt: Zxid): void {
@@ -216,7 +217,7 @@ export class MemberStore {
   }
 
   #keepRoom(sizes: StoreSizes, { state: { tree } }: Peer): void {
-    this.disk.warnIfLow(sizes.next)
+    this.disk.check(sizes.next)
     if (!this.disk.needsCheckpoint(sizes)) return
     if (!this.committer.isCheckpointing) this.checkpoints.demand()
     else if (this.disk.isCritical(sizes)) this.committer.prioritizeCheckpoint()
@@ -275,10 +276,11 @@ export class MemberStore {
   async #commit(change: StorageChange): Promise<void> {
     const { storage, clock, metrics } = this.#options
     const since = clock.now()
+    const storedBytes = this.committer.checkpointBytes + this.#logBytes
     try {
       await storage.commit(change)
       this.#hasHeldData = true
-      if (change.checkpoint === undefined) return
+      if (change.checkpoint === undefined) return this.disk.refresh(storedBytes)
       this.#failedCheckpoints = 0
       this.#hasWarnedOfCheckpoint = false
     } catch (error) {

@@ -46,6 +46,37 @@ describe('a shortage of disk space @slow', () => {
     await ensemble.until(coord.create('/c'))
   })
 
+  it('accepts the first write after space has returned', async () => {
+    const free = [MiB]
+    setFreeBytes(free)
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.create('/a', new Uint8Array(600_000)))
+    await ensemble.until(assert.rejects(coord.create('/b'), /the disk space of member/))
+    await ensemble.advance(60_000)
+    free[0] = 100 * MiB
+    await ensemble.advance(2000)
+    await ensemble.until(coord.create('/b'))
+  })
+
+  it('accepts jobs for as long as two checkpoints fit', async () => {
+    setFreeBytes([4 * MiB])
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })
+    const submit = async (count: number): Promise<void> => {
+      for (let job = 0; job < count; job++) await ensemble.coords[0].jobs('mails').submit(new Uint8Array(20_000))
+    }
+    await ensemble.until(submit(101))
+    await ensemble.until(assert.rejects(submit(4), /the disk space of member/))
+  })
+
+  it('rejects nothing with memoryBudget: Infinity', async () => {
+    setFreeBytes([MiB])
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true, memoryBudget: Infinity })
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.create('/a', new Uint8Array(600_000)))
+    assert.equal(await ensemble.until(coord.create('/b')), '/b')
+  })
+
   it('postpones a checkpoint that does not fit until data is deleted', async () => {
     setFreeBytes([MiB / 2])
     await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })

@@ -1,19 +1,14 @@
 /** Fills a small volume with jobs, keeps writing, restarts and drains it, twice. The store must never fail. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { ClassicLevel } from 'classic-level'
-import { FileStorage } from '../../../adapters/storage-file/index.ts'
-import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { until } from '../../support/until.ts'
+import { createStorage, kind } from './storage.ts'
 
-const [volume, kind] = process.argv.slice(2)
-const directory = `${volume}/coord`
 const warnings = new Set<string>()
 
 async function join(): Promise<Coord> {
-  const storage = kind === 'FileStorage' ? new FileStorage(directory) : levelStorage(new ClassicLevel(directory))
-  const coord = await joinEnsemble({ storage, sessionTimeoutMs: 120_000, requestTimeoutMs: 120_000 })
+  const coord = await joinEnsemble({ storage: createStorage(), sessionTimeoutMs: 120_000, requestTimeoutMs: 120_000 })
   coord.member.on('warning', (message, code) => {
     warnings.add(code)
     if (code !== 'COORD_WARN_STORE') return
@@ -43,4 +38,4 @@ for (let round = 0; round < 2; round++) {
   await until('the queue is drained', () => done === accepted)
 }
 assert.ok(warnings.has('COORD_WARN_DISK_SPACE'))
-console.log('drained')
+console.log('passed')

@@ -5,9 +5,17 @@ import { built } from '../../support/bundle.ts'
 import { requireNamespaces } from '../../support/requirements.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
-describe('a backlog on a small volume', () => {
-  for (const kind of ['FileStorage', 'LevelDB'])
-    it(`is rejected before it stops ${kind}, and drains after a restart`, async function () {
+const cases = [
+  ...['FileStorage', 'LevelDB'].flatMap((kind) => [
+    { kind, program: 'fill', title: 'rejects a backlog in time, and drains it after a restart' },
+    { kind, program: 'share', title: 'resumes when another program frees the space that it took' },
+  ]),
+  { kind: 'LevelDB', program: 'compress', title: 'accepts data that fits only compressed' },
+]
+
+describe('on a small volume', () => {
+  for (const { kind, program, title } of cases)
+    it(`${kind} ${title}`, async function () {
       requireNamespaces(this)
       using folder = new TempFolder()
       const script = 'mount -t tmpfs -o size=64m,mode=700 tmpfs "$0" && exec "$@"'
@@ -15,10 +23,10 @@ describe('a backlog on a small volume', () => {
         spawnSync('unshare', ['--mount', 'sh', '-c', script, folder.path, ...command], { encoding: 'utf8' })
       const { stdout, stderr } = run(
         process.execPath,
-        await built('test/interop/volumes/fill-volume.ts'),
+        await built(`test/interop/volumes/${program}-volume.ts`),
         folder.path,
         kind,
       )
-      assert.equal(stdout, 'drained\n', stdout + stderr)
+      assert.equal(stdout, 'passed\n', stdout + stderr)
     })
 })
