@@ -7,7 +7,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRecord, DecisionRequest } from '../tree/decisions.ts'
 import type { Decider, EvaluationContext } from '../tree/evaluate.ts'
 import type { ErrorResult } from '../tree/operation.ts'
-import { rejectsGrowth } from '../tree/pressure.ts'
+import { beginItem, rejectsGrowth } from '../tree/pressure.ts'
 import { KeyTable } from './key-table.ts'
 import { LimitOperation } from './limit-operation.ts'
 import { type PermitList, serialOf } from './permit-list.ts'
@@ -45,7 +45,8 @@ export class RateLimiter implements Decider<'limit'> {
     for (const refund of request.back) operation.refund(refund)
     const wanted = tree.hasQuotas ? request.items.filter(({ key }) => operation.isNew(key)).length : 0
     let room = wanted > 0 ? this.#keys.roomAt(path, wanted, stamp.clockMs, tree) : Number.POSITIVE_INFINITY
-    const items = request.items.map(({ key, calls }) => {
+    const items = request.items.map(({ key, calls, usesReserve }) => {
+      beginItem(context, usesReserve)
       const isNew = operation.isNew(key)
       const answer = operation.grant(key, calls, !isNew || (room > 0 && !rejectsGrowth(context)))
       if (isNew && answer.granted > 0) room -= 1

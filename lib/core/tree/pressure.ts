@@ -2,10 +2,13 @@
  * The writes that are rejected when memory or disk space is short. The leader records the pressure in each batch
  * (core/zab/budgets.ts), so every replica rejects the same writes, and a replay gives the same results. The rules and
  * numbers in this file are therefore part of the log format.
+ *
+ * Work often adds data before it frees any. Its writes carry `usesReserve`, and may exceed the budget by a reserve.
  */
 
 import { isSystemPath } from './data-tree.ts'
-import type { CreateOperation, EntryStamp, MultiOperation } from './operation.ts'
+import type { DecisionRequest } from './decisions.ts'
+import type { CreateOperation, EntryStamp, MultiOperation, Operation } from './operation.ts'
 import type { Znode } from './znode.ts'
 
 /** A value of up to this size may always be overwritten, so that a counter can gain a digit. */
@@ -16,12 +19,38 @@ export interface PressureContext {
   readonly stamp: EntryStamp
   /** Whether the current operation is exempt from the budget. */
   continuesWork?: boolean | undefined
+  /** Whether the current item may use the reserve. If so, it is never exempt. */
+  usesReserve?: boolean | undefined
   /** Whether the budget has rejected the current operation, or one of its items. */
   isOverBudget?: boolean | undefined
 }
 
+interface Item {
+  readonly usesReserve?: boolean | undefined
+}
+
+/** Must precede the checks of each item that can carry `usesReserve`. */
+export function beginItem(context: PressureContext, usesReserve: boolean | undefined): void {
+  if (context.stamp.pressure !== undefined) context.usesReserve = usesReserve
+}
+
+/** Returns the items of a request that can carry `usesReserve`. */
+export function itemsOf(request: DecisionRequest): readonly Item[] {
+  if (request.of === 'jobs') return request.add
+  if (request.of === 'keyValue') return request.commands
+  return request.of === 'limit' ? request.items : []
+}
+
+const hasFlag = (item: object): boolean => (item as Item).usesReserve !== undefined
+
+export function mentionsReserve(operation: Operation): boolean {
+  if (operation.type === 'decide') return itemsOf(operation.request).some(hasFlag)
+  return operation.type === 'multi' ? operation.operations.some(hasFlag) : hasFlag(operation)
+}
+
 function reject(context: PressureContext): boolean {
-  if (context.continuesWork === true) return false
+  if (context.usesReserve === true ? context.stamp.pressure?.reserve !== 'spent' : context.continuesWork === true)
+    return false
   context.isOverBudget = true
   return true
 }

@@ -23,6 +23,10 @@ export const noBudget: StateSize = { heap: unlimited, memory: unlimited, disk: u
 /** The share of a budget from which long queues reject new work. */
 export const backlogShare = 0.9
 const shortQueueShare = 0.95
+/** How far running work may exceed a budget. A default budget is already close to the limit of the process. */
+export const reserveShare = 0.1
+const defaultReserveShare = 0.04
+const reserveBytesMin = 2 ** 20
 /** The heap of a job that is too large to be packed. */
 const heapPerChangeMax = 700
 
@@ -65,6 +69,9 @@ export class Budgets {
   readonly #proposed: { readonly previous: Zxid; readonly bytes: number; readonly heap: number }[] = []
   #proposedBytes = 0
   #proposedHeap = 0
+  /** The end of the log when this member first led, and the least memory that the data has taken since then. */
+  #firstZxid: Zxid | undefined
+  #leastMemory = unlimited
 
   note({ configurations, links }: BudgetContext, from: MemberId, budget: StateSize): void {
     const smallest = { ...noBudget }
@@ -94,6 +101,9 @@ export class Budgets {
 
   #measure(zab: BudgetContext): Pressure | undefined {
     const applied = zab.machine.estimateSize()
+    this.#firstZxid ??= zab.log.last
+    if (applied.memory < this.#leastMemory && zab.machine.lastZxid >= this.#firstZxid)
+      this.#leastMemory = applied.memory
     const used = {
       heap: applied.heap + this.#proposedHeap,
       memory: applied.memory + this.#proposedHeap + this.#proposedBytes,
@@ -104,23 +114,35 @@ export class Budgets {
     const budgetOf = ({ id }: MemberRecord): StateSize =>
       id === zab.self.id ? own : (this.#ofPeers.get(id) ?? noBudget)
     let highest = backlogShare
+    let reserveUsed = 0
     let budget: string | undefined
     for (const { voters, observers } of zab.configurations.active) {
       // An absent voter still counts, so that it has room when it returns. An absent observer may never return.
       for (const member of [...voters, ...observers.filter(({ id }) => zab.links.has(id))]) {
         const share = memoryShareOf(used, budgetOf(member))
+        reserveUsed = Math.max(reserveUsed, this.#usedReserveOf(applied, budgetOf(member)))
         if (share < highest) continue
         highest = share
         budget = `the memoryBudget of member ${member.name} (${describeMemory(used, budgetOf(member))})`
       }
       // A full disk stops its member but not the application, so it is enough that a quorum has room.
       const voter = voters.toSorted((a, b) => budgetOf(b).disk - budgetOf(a).disk)[Math.floor(voters.length / 2)]
-      if (voter === undefined || diskShareOf(used, budgetOf(voter)) < highest) continue
+      if (voter === undefined) continue
+      reserveUsed = Math.max(reserveUsed, (diskShareOf(applied, budgetOf(voter)) - 1) / reserveShare)
+      if (diskShareOf(used, budgetOf(voter)) < highest) continue
       highest = diskShareOf(used, budgetOf(voter))
       budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data, its next checkpoint and the log)`
     }
+    const reserve = reserveUsed >= 1 ? 'spent' : reserveUsed >= 0.5 ? 'low' : undefined
     return budget === undefined
       ? undefined
-      : { isFull: highest >= 1, includesShortQueues: highest >= shortQueueShare, budget }
+      : { isFull: highest >= 1, includesShortQueues: highest >= shortQueueShare, budget, reserve }
+  }
+
+  /** Returns the used share of the reserve. Data that was opened above an explicit budget has a reserve too. */
+  #usedReserveOf(used: StateSize, budget: StateSize): number {
+    if (budget.heap !== unlimited) return (memoryShareOf(used, budget) - 1) / defaultReserveShare
+    const excess = used.memory - Math.max(budget.memory, this.#leastMemory)
+    return excess / Math.max(reserveShare * budget.memory, reserveBytesMin)
   }
 }

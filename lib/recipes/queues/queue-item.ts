@@ -16,6 +16,7 @@ import {
 import { below } from '../common/paths.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { Lock, lostError } from '../locks/held.ts'
+import { QueueMoves } from './queue-moves.ts'
 import type { QueuePaths } from './queue-tree.ts'
 
 /** A consumer's exclusive hold on a queue item, represented by two ephemeral nodes. */
@@ -33,6 +34,7 @@ export interface ItemClaim {
 
 /** The id, delivery counts and lazily decoded value of an item. */
 export interface ItemContent<V> {
+  readonly bytes: number
   readonly id: string
   readonly attempt: number
   readonly failures: number
@@ -69,6 +71,10 @@ export class QueueItem<V> extends Lock {
     this.attempt = attempt
     this.failures = failures
     this.#decode = decode
+    const { unmoved } = QueueMoves.of(context)
+    const held = { folder: paths.items, bytes: content.bytes }
+    unmoved.add(held)
+    this.afterEnd(context.clock, () => unmoved.delete(held))
   }
 
   /**

@@ -37,6 +37,7 @@ import { claimOnce, flushWrites, takeOrWait, type WaiterNode } from '../locks/wa
 import { moveDue, putDelayed } from './delayed-items.ts'
 import { listFree, withFront } from './queue-front.ts'
 import { type ItemClaim, QueueItem, withdrawClaim } from './queue-item.ts'
+import { QueueMoves } from './queue-moves.ts'
 import {
   attemptsOf,
   claimOn,
@@ -117,6 +118,11 @@ export class Queue<V> {
       throw new TypeError('the priority option requires a priorityQueue')
     const rank = rankOf(this.#hasPriorities ? priority : undefined)
     const data = encodeValue(this.#context.codec, value)
+    const target = { folder: delayMs > 0 ? this.#paths.delayed : this.#paths.items, bytes: data?.length ?? 0 }
+    return await QueueMoves.of(this.#context).put(target, () => this.#put(rank, data, delayMs, signal))
+  }
+
+  async #put(rank: string, data: Uint8Array | undefined, delayMs: number, signal?: AbortSignal): Promise<ItemId> {
     if (delayMs > 0) return (await putDelayed(this.#context, this.#paths, { rank, data, delayMs }, signal)) as ItemId
     const { path, stat } = await retryAcrossSessions(this.#context, (session) =>
       createIn(this.#context, session, this.#paths.items, itemPrefix(rank), data, {
@@ -304,6 +310,7 @@ export class Queue<V> {
         id: itemIdOf(name, stat.czxid),
         attempt: attemptsOf(stat),
         failures: countFailures(stat),
+        bytes: stat.dataLength,
         decode: () => decodeValue(this.#context.codec, data, path) as V,
       })
       return (await item.confirm(signal)) ? item : undefined

@@ -4,6 +4,7 @@
  */
 
 import type { DecisionAnswer, DecisionRequest } from '../../api/recipe-context.ts'
+import { markItem } from '../../api/reserve.ts'
 import { requireShortPath } from '../../api/values/size-limits.ts'
 import { budgetError } from '../../base/budget-error.ts'
 import { CoordError } from '../../base/errors.ts'
@@ -73,6 +74,7 @@ export const allUses: Grant = { serial: 0, end: 0, uses: 0 }
 export const firstUse: Grant = { serial: 0, end: 0, uses: 1 }
 
 interface Call {
+  readonly usesReserve?: boolean
   readonly resolve: (answer: LimitAnswer) => void
   readonly reject: (error: unknown) => void
 }
@@ -163,8 +165,9 @@ export class LimitCalls {
         return
       }
       const calls = this.#calls.get(key)
-      if (calls === undefined) this.#calls.set(key, [{ resolve, reject }])
-      else calls.push({ resolve, reject })
+      const call = markItem({ resolve, reject }, this.#context)
+      if (calls === undefined) this.#calls.set(key, [call])
+      else calls.push(call)
       this.#sendSoon()
     })
   }
@@ -264,7 +267,11 @@ export class LimitCalls {
     // window needs no deadline, because all its permits expire when the window ends, regardless of when they arrive.
     const lateMs = kind.isFixed ? 0 : Math.max(this.#lateMs, Math.min(1_000, Math.ceil(kind.perMs / latePart)))
     const items = [
-      ...requested.map(([key, { length: calls }]) => ({ key, calls })),
+      ...requested.map(([key, calls]) =>
+        calls.some(({ usesReserve }) => usesReserve)
+          ? { key, calls: calls.length, usesReserve: true }
+          : { key, calls: calls.length },
+      ),
       ...peeks.map(({ key }) => ({ key, calls: 0 })),
     ]
     const back = peeks.flatMap(({ key, back }) => (back === undefined ? [] : [{ key, ...back }]))

@@ -6,6 +6,7 @@ import {
   memoryBytesOf,
   memoryShareOf,
   noBudget,
+  reserveShare,
   type StateSize,
   unlimited,
 } from '../../core/zab/budgets.ts'
@@ -84,7 +85,10 @@ export class MemoryBudget {
   /** Warns about each threshold that the data has newly crossed. */
   check(used: StateSize): void {
     if (this.#crosses('restart', memoryShareOf(used, this.#restartLimit))) {
-      const safe = Math.max(1, Math.floor(Math.min(this.#restartLimit.heap, this.#restartLimit.memory) / MiB))
+      const safe = Math.max(
+        1,
+        Math.floor(Math.min(this.#restartLimit.heap, this.#restartLimit.memory / (1 + reserveShare)) / MiB),
+      )
       this.#warn(
         `the data takes about ${bytesText(used.memory)}, and a restart can need a second copy, which no longer fits in this process. Give the process more memory, or delete data and set memoryBudget to at most ${safe} * 2 ** 20`,
       )

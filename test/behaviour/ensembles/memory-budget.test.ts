@@ -1,5 +1,6 @@
 /** What the memory budget rejects, what keeps working, and whose budget counts. */
 import assert from 'node:assert/strict'
+import { AsyncResource } from 'node:async_hooks'
 import { type Coord, type CoordError, type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { type Machine, World } from '../../../lib/testing/world.ts'
@@ -25,6 +26,11 @@ async function fill(
 
 const ballastOf = (coord: Coord<unknown>) => (index: number) =>
   coord.create(`/ballast/${index}`, value, { parents: true })
+
+/** Ephemeral nodes are always accepted. */
+async function spendReserve(coord: Coord<unknown>): Promise<void> {
+  for (const name of ['a', 'b']) await coord.create(`/ballast/${name}`, value.repeat(30), { mode: 'ephemeral' })
+}
 
 /** Durable members whose options may differ. */
 async function startMembers(budgets: readonly number[]) {
@@ -141,6 +147,7 @@ describe('the memory budget @slow', () => {
       Promise.all([jobs.submit('job'), jobs.submit(''), tasks.submit('task')]),
     )
     await fill(ensemble, ballastOf(coord))
+    await ensemble.until(spendReserve(coord))
     const handle = (key: unknown): unknown => key !== '' && coord.claim(String(key))
     await ensemble.until(
       Promise.all([
@@ -173,6 +180,7 @@ describe('the memory budget @slow', () => {
     const writers = await ensemble.until(Promise.all(Array.from({ length: 150 }, () => jobs.submit('write'))))
     await ensemble.until(jobs.submit('free'))
     await fill(ensemble, ballastOf(coord))
+    await ensemble.until(spendReserve(coord))
     await ensemble.until(
       jobs.work(
         (kind, run) => (kind === 'write' ? coord.claim(run.id) : coord.delete('/ballast', { recursive: true })),
@@ -236,5 +244,121 @@ describe('the memory budget @slow', () => {
   it('rejects a value that is not a size in bytes', async () => {
     for (const memoryBudget of [0, -1, 256, Number.NaN, '1GB', null] as number[])
       await assert.rejects(joinEnsemble({ memoryBudget }), /memoryBudget must be at least 65536 bytes/)
+  })
+})
+
+describe('the reserve above the memory budget @slow', () => {
+  const single = { ...options, size: 1 } as const
+  const writes: Record<string, (coord: Coord<unknown>, id: string) => Promise<unknown>> = {
+    'set a key': (coord, id) => coord.keyValue('sent').set(id, 1),
+    'claim a key': (coord, id) => coord.claim(id),
+    'create and enlarge a znode': (coord, id) =>
+      coord.create(`/${id}`).then((at) => coord.setData(at, 'x'.repeat(600))),
+    'use a new rate-limit key': (coord, id) => coord.rateLimit('api', { limit: 1, perMs: 1000 }).tryTake(id),
+    'submit to their own queue': (coord) => coord.jobs('mails').submit(''),
+    'put an item': (coord) => coord.queue('/receipts').put(1),
+  }
+  for (const [title, write] of Object.entries(writes))
+    it(`drains jobs that ${title}, and still rejects the same write of a producer`, async () => {
+      await using ensemble = await createTestEnsemble(options)
+      const [coord] = ensemble.coords
+      const jobs = coord.jobs('mails')
+      const backlog = await ensemble.until(Promise.all(Array.from({ length: 5 }, () => jobs.submit(value))))
+      await fill(ensemble, ballastOf(coord))
+      await ensemble.until(coord.create('/excess', value.repeat(10), { mode: 'ephemeral' }))
+      // The producer's write shares a batch with the handler's.
+      const produce = AsyncResource.bind(() => assert.rejects(write(coord, 'producer'), rejection))
+      await ensemble.until(
+        jobs.work((job, run) => job !== '' && Promise.all([write(coord, run.id), produce()]).then(() => true), {
+          attempts: 1,
+        }),
+      )
+      assert.ok((await ensemble.until(Promise.all(backlog.map((job) => job.result())))).every(Boolean))
+    })
+
+  it('drains workflows whose step results would not all fit, and runs each step once', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const [jobs, children] = [coord.jobs('orders'), coord.jobs('children')]
+    const accepted = await fill(ensemble, () => jobs.submit(value))
+    let [charges, done, peak] = [0, 0, 0]
+    await children.work((_, run) => run.sleep('wait', 10_000), { capacity: 4 })
+    await jobs.work(
+      async (_, run) => {
+        await run.step('charge', () => ++charges && value.repeat(2))
+        peak = Math.max(peak, usedBy(coord))
+        await run.child('ship', children, 1)
+        await run.step('note', () => coord.keyValue('sent').set(run.key, 1))
+        done += 1
+      },
+      { capacity: 4, attempts: 1 },
+    )
+    await ensemble.advance(300_000)
+    assert.deepEqual({ charges, done }, { charges: accepted, done: accepted })
+    assert.ok(peak < 3 * MiB, `${peak} bytes`)
+  })
+
+  it('lets a consumer move each item once to another queue', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const [queue, failed] = [coord.queue('/queue'), coord.queue('/failed')]
+    for (let count = 0; count < 3; count++) await queue.put(value)
+    await fill(ensemble, ballastOf(coord))
+    for (let count = 0; count < 3; count++) {
+      const item = await queue.take()
+      if (count > 0) await assert.rejects(queue.put(value), rejection)
+      if (count > 0) await assert.rejects(failed.put(value + value), rejection)
+      await failed.put(item.value)
+      await assert.rejects(failed.put(1), rejection)
+      await item.done()
+    }
+    assert.deepEqual([await queue.size(), await failed.size()], [0, 3])
+  })
+
+  it('drains a backlog that was stored with a larger budget', async () => {
+    await using members = await startMembers([2 * MiB])
+    const { until, start, last, world } = members
+    const accepted = await fill(members, () => members.coord.jobs('mails').submit(value))
+    world.crash(last)
+    const coord = await start(last, { memoryBudget: MiB / 2 })
+    await until(coord.jobs('mails').work((_, run) => coord.claim(run.id)))
+    await world.scheduler.advance(30_000)
+    assert.equal((await until(coord.exists('/claims')))?.numChildren, accepted)
+  })
+
+  for (const kind of ['follow-up', 'child'])
+    it(`limits a job that submits ${kind} jobs without end`, async () => {
+      await using ensemble = await createTestEnsemble(single)
+      const [coord] = ensemble.coords
+      const [jobs, pages] = [coord.jobs('crawl'), coord.jobs('pages')]
+      await jobs.submit(1)
+      await jobs.work(
+        async (_, run) => {
+          for (let page = 0; page < 250; page++) {
+            if (kind === 'child') void run.child(`${page}`, pages, value)
+            await (kind === 'child' ? run.sleep(`pause ${page}`, 1) : pages.submit(value))
+          }
+        },
+        { attempts: 1 },
+      )
+      await ensemble.advance(20_000)
+      assert.ok(usedBy(coord) > 2.9 * MiB && usedBy(coord) < 3.1 * MiB, `${usedBy(coord)} bytes`)
+      assert.equal((await jobs.counts()).failed, 0)
+    })
+
+  it('limits fenced writes, unless they delete or record finished work', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const ifHeld = await coord.lock('/lock')
+    await fill(ensemble, (index) => coord.multi([{ type: 'create', path: `/${index}`, data: value }], { ifHeld }))
+    assert.ok(usedBy(coord) > 3 * MiB && usedBy(coord) < 3.1 * MiB, `${usedBy(coord)} bytes`)
+    await ensemble.until(coord.runOnce('migration', () => {}))
+    await coord.multi(
+      [
+        { type: 'create', path: '/moved' },
+        { type: 'delete', path: '/0' },
+      ],
+      { ifHeld },
+    )
   })
 })
