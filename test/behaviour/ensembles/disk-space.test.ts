@@ -34,7 +34,7 @@ describe('a shortage of disk space @slow', () => {
     const [coord] = ensemble.coords
     const resize = async (bytes: number): Promise<void> => {
       free[1] = bytes
-      // Volumes are measured at most once per second, after a write.
+      // A volume with enough room is measured only after a write.
       await ensemble.advance(1000)
       await ensemble.until(coord.setData('/b', undefined))
       await ensemble.advance(100)

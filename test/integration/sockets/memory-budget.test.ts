@@ -6,6 +6,7 @@ import { isBudgetError } from '../../../lib/base/budget-error.ts'
 import { type Client, joinEnsemble } from '../../../lib/index.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
+import { withReserve } from '../../../lib/api/reserve.ts'
 
 const memoryBudget = 2 ** 17
 
@@ -33,6 +34,7 @@ describe('the memory budget', () => {
         () => client.jobs('mails').submit(new Uint8Array(1)),
       ]
       for (const write of writes) await assert.rejects(write, (error) => isBudgetError(error))
+      for (const write of [() => client.create('/c/d', undefined, { parents: true }), () => client.setData('/c', new Uint8Array(600)), () => client.jobs('mails').submit(new Uint8Array(1))]) await withReserve<unknown>(write)
       await client.withLock('/lock', () => {})
       await until(
         'the usage is reported',
