@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { connect } from 'embedded-coord/client'
 import { serveClients } from '../../../adapters/clients/index.ts'
+import { withReserve } from '../../../lib/api/reserve.ts'
 import { isBudgetError } from '../../../lib/base/budget-error.ts'
 import { type Client, joinEnsemble } from '../../../lib/index.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
-import { withReserve } from '../../../lib/api/reserve.ts'
 
 const memoryBudget = 2 ** 17
 
@@ -34,7 +34,12 @@ describe('the memory budget', () => {
         () => client.jobs('mails').submit(new Uint8Array(1)),
       ]
       for (const write of writes) await assert.rejects(write, (error) => isBudgetError(error))
-      for (const write of [() => client.create('/c/d', undefined, { parents: true }), () => client.setData('/c', new Uint8Array(600)), () => client.jobs('mails').submit(new Uint8Array(1))]) await withReserve<unknown>(write)
+      for (const write of [
+        () => client.create('/c/d', undefined, { parents: true }),
+        () => client.setData('/c', new Uint8Array(600)),
+        () => client.jobs('mails').submit(new Uint8Array(1)),
+      ])
+        await withReserve<unknown>(write)
       await client.withLock('/lock', () => {})
       await until(
         'the usage is reported',
