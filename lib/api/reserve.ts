@@ -3,24 +3,26 @@
  * a session and a queue, so only the async context tells them apart. It is not used before a write has been rejected.
  */
 import { type ContextStorage, createContextStorage } from '../base/ambient.ts'
+import { continuesWork } from '../core/tree/continued-work.ts'
 import type { Operation } from '../core/tree/operation.ts'
-import { continuesWork } from '../core/tree/pressure.ts'
 import { featureLevels } from '../core/zab/features.ts'
 
-let storage: ContextStorage<{ isActive: boolean }> | undefined
+/** The storage is global, because a handler may write through a client from another copy of the package. */
+const storageKey = Symbol.for('embedded-coord.reserve')
+const shared = globalThis as { [storageKey]?: ContextStorage<{ isActive: boolean }> }
 
 /** Lets `work` use the reserve until it settles. Timers that it has created keep its context for longer. */
 export async function withReserve<T>(work: () => T): Promise<Awaited<T>> {
-  storage ??= createContextStorage()
+  shared[storageKey] ??= createContextStorage()
   const scope = { isActive: true }
   try {
-    return await storage.run(scope, work)
+    return await shared[storageKey].run(scope, work)
   } finally {
     scope.isActive = false
   }
 }
 
-const isWorking = (): boolean => storage?.getStore()?.isActive === true
+const isWorking = (): boolean => shared[storageKey]?.getStore()?.isActive === true
 
 export const hasReserve = (level: number | undefined): boolean => (level ?? 0) >= featureLevels['0.5.0']
 

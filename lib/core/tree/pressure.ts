@@ -8,7 +8,7 @@
 
 import { isSystemPath } from './data-tree.ts'
 import type { DecisionRequest } from './decisions.ts'
-import type { CreateOperation, EntryStamp, MultiOperation, Operation } from './operation.ts'
+import type { CreateOperation, EntryStamp, Operation } from './operation.ts'
 import type { Znode } from './znode.ts'
 
 /** A value of up to this size may always be overwritten, so that a counter can gain a digit. */
@@ -76,18 +76,6 @@ export function rejectsCreate(context: PressureContext, { path, mode }: CreateOp
 export function rejectsOverwrite(context: PressureContext, node: Znode, bytes: number): boolean {
   if (context.stamp.pressure === undefined || node.mode === 'ephemeral') return false
   return bytes > Math.max(node.dataLength, smallValueBytes) && rejectsGrowth(context)
-}
-
-/**
- * Whether a transaction continues running work: it is fenced, moves a node or registers a process. ZooKeeper clients
- * fence with `check`. A confined client's `create` with `parents` only looks fenced (runtime/sessions/client-root.ts).
- */
-export function continuesWork({ ifHeld, operations }: MultiOperation): boolean {
-  return operations.some((item) => {
-    if (item.type === 'create')
-      return item.mode.startsWith('ephemeral') || (ifHeld !== undefined && item.parents !== true)
-    return item.type !== 'setData' || ifHeld !== undefined
-  })
 }
 
 function isBacklog(folder: Znode | undefined): boolean {
