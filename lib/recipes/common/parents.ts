@@ -4,6 +4,7 @@
 
 import type { CreateOptions, WatchListener } from '../../api/options/call-options.ts'
 import type { MultiReadResult } from '../../api/results.ts'
+import { inContext } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import { hasCode, ignoring, type NodeContent, type RecipeSession, type Stat } from './context.ts'
 import { below, nameOf, parentOf } from './paths.ts'
@@ -75,7 +76,7 @@ async function createInOrder(
   const others = byParent.get(parent)
   if (others !== undefined) {
     const turn = new Promise<Created>((resolve) => {
-      others.push({ callNumber, start: () => resolve(createUnordered()) })
+      others.push({ callNumber, start: inContext(() => resolve(createUnordered())) })
     })
     return untilAborted(turn, options.signal)
   }
