@@ -6,29 +6,32 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { serveZooKeeper, type ZooKeeperGateway } from '../../../adapters/zookeeper/index.ts'
-import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import type { Coord } from '../../../lib/index.ts'
+import { joinWith } from '../../../lib/join/start-member.ts'
+import { SystemEntropy } from '../../../lib/runtime/system-entropy.ts'
+import { SystemClock } from '../../../lib/runtime/time/system-clock.ts'
 import { firstSeed } from '../../support/seeds.ts'
 import { compare, describeDifference, shrink } from './differential.ts'
 import { plans, type Subject } from './plan.ts'
 import { longSessionMs, startZooKeeper, superDigest, type ZooKeeperServer } from './server.ts'
 
-// The default CI run uses a fixed seed, because a change must not be rejected by chance.
 const seed = firstSeed()
 const total = Number(process.env['PLANS'] ?? 2000)
 const stepsPerPlan = 50
-const parallel = 8
 
 /** The fraction of plans per subject. Expiry plans are rare because they wait for a session timeout. */
 const shares: Readonly<Record<Subject, number>> = { watches: 0.45, acls: 0.3, quotas: 0.21, expiry: 0.04 }
 
 describe(`differential test against ZooKeeper 3.8 (START=${seed})`, () => {
   let zookeeper: ZooKeeperServer
-  let coord: Coord
+  let coord: Coord<unknown>
   let gateway: ZooKeeperGateway
 
   before(async () => {
     zookeeper = await startZooKeeper({ sessionTimeoutMaxMs: longSessionMs })
-    coord = await joinEnsemble()
+    // Neither system may reap an empty container in the middle of a plan.
+    const limits = { reapIntervalMs: 3_600_000 }
+    coord = await joinWith({}, { clock: new SystemClock(), entropy: new SystemEntropy(), limits })
     gateway = await serveZooKeeper(coord, {
       port: 0,
       superDigest,
@@ -57,9 +60,16 @@ describe(`differential test against ZooKeeper 3.8 (START=${seed})`, () => {
         while (next < all.length && failed === undefined) {
           const index = next
           next += 1
-          if ((await compare(systems, all[index] as (typeof all)[number])) !== undefined) failed ??= index
+          const plan = all[index] as (typeof all)[number]
+          const difference = await compare(systems, plan)
+          if (difference === undefined) continue
+          failed ??= index
+          // Shrinking can take minutes, and loses a difference that does not repeat.
+          console.log(`plan ${index}, ${describeDifference(plan, difference)}`)
         }
       }
+      // Expiry plans mostly wait.
+      const parallel = subject === 'expiry' ? 80 : 8
       await Promise.all(Array.from({ length: parallel }, work))
       if (failed === undefined) return
       const { plan, difference } = await shrink(systems, all[failed] as (typeof all)[number])

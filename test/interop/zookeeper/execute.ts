@@ -210,7 +210,8 @@ export class Execution {
     for (let waited = 0; ; waited += 1) {
       const { error } = await asker.request('exists', { path: marker, watch: false })
       if (error !== 0) break
-      if (waited > 600) throw new Error('the session did not expire')
+      // The gateway lets the lease of the longer timeout run out first.
+      if (waited * 50 > 2 * timeoutMs) throw new Error('the session did not expire')
       await Promise.all(others.map(({ client }) => client.request('ping', undefined)))
       await sleep(50)
     }
