@@ -133,6 +133,7 @@ const others = [
   'Client.isOver',
   'Client.isWorking',
   'Election.isWorking',
+  'Held.hasSignal',
   'Held.hasToldEnd',
   'Lock.isWorking',
   'Worker.isWorking',
