@@ -276,6 +276,26 @@ describe('the reserve above the memory budget @slow', () => {
       assert.ok((await ensemble.until(Promise.all(backlog.map((job) => job.result())))).every(Boolean))
     })
 
+  it('drains the rest of a backlog after a job that must not be retried has failed', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const jobs = coord.jobs('mails')
+    const backlog = await ensemble.until(Promise.all([1, 2, 3].map(() => jobs.submit(value))))
+    await fill(ensemble, ballastOf(coord))
+    await ensemble.until(coord.create('/excess', value.repeat(10), { mode: 'ephemeral' }))
+    const outcomes = Promise.allSettled(backlog.map((job) => job.result()))
+    await ensemble.until(
+      jobs.work(async (_, run) => {
+        run.retryInMs = Infinity
+        await coord.create(`/${run.id}`)
+      }),
+    )
+    assert.deepEqual(
+      (await ensemble.until(outcomes)).map(({ status }) => status),
+      ['rejected', 'fulfilled', 'fulfilled'],
+    )
+  })
+
   it('drains workflows whose step results would not all fit, and runs each step once', async () => {
     await using ensemble = await createTestEnsemble(single)
     const [coord] = ensemble.coords
