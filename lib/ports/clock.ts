@@ -20,6 +20,11 @@ export interface Clock {
    * machine see the same values. Returns undefined if they are unknown.
    */
   sinceBoot?(): { readonly id: string; readonly ms: number } | undefined
+  /**
+   * Returns the total time that `now` has added so far for suspensions of the machine. Implement it if that time is
+   * rounded up: a leader does not count it towards session timeouts.
+   */
+  suspendedMs?(): number
   /** Runs `callback` once, `delayMs` from now. Any finite delay ≥ 0 is allowed, including delays beyond 2³¹ ms. */
   setTimer(delayMs: number, callback: () => void): Timer
   /** Runs `callback` at the end of this event-loop turn, after pending I/O has been read. */

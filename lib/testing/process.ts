@@ -130,6 +130,7 @@ export class VirtualProcess {
     return {
       now: () => clock.now(),
       wallNow: wall,
+      suspendedMs: () => clock.suspendedMs,
       sinceBoot: () => (boot === undefined ? undefined : { id: boot, ms: this.#scheduler.now }),
       setTimer: (delayMs, callback) => this.#setTimer(delayMs / rate, callback),
       defer: (callback) => this.#scheduler.schedule(0, () => this.enter('input', callback)),

@@ -46,6 +46,7 @@ export class StallWatch {
       now: () => clock.now(),
       wallNow: () => clock.wallNow(),
       sinceBoot: () => clock.sinceBoot?.(),
+      suspendedMs: () => clock.suspendedMs?.() ?? 0,
       setTimer: (delayMs, callback) => this.#setTimer(delayMs, callback),
       defer: (callback) => clock.defer(callback),
       afterMicrotasks: (callback) => clock.afterMicrotasks(callback),

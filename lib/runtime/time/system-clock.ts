@@ -44,6 +44,10 @@ export class SystemClock implements Clock {
     return sinceBoot()
   }
 
+  suspendedMs(): number {
+    return this.#suspendedMs
+  }
+
   setTimer(delayMs: number, callback: () => void): Timer {
     const now = this.now()
     const timer = this.#timers.add(now + delayMs, callback)

@@ -189,6 +189,23 @@ describe('an ensemble under injected faults', () => {
     assert.equal(lock.held, false)
   })
 
+  it("does not pass a lock on early after short suspensions of the leader's machine", async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, seed: 6, valueEncoding: 'utf8' })
+    const [leader] = leaderFirst(ensemble.coords)
+    const holder = followerOf(ensemble.coords)
+    const lock = await ensemble.until(holder.lock('/ledger'))
+    const wasStillHeld = leader.lock('/ledger').then(() => lock.held)
+    ensemble.partition(
+      [holder],
+      ensemble.coords.filter((coord) => coord !== holder),
+    )
+    for (let count = 0; count < 30; count++) {
+      ensemble.suspendHost(leader, 15)
+      await ensemble.advance(107)
+    }
+    assert.equal(await ensemble.until(wasStillHeld), false)
+  })
+
   it('keeps locks held when the wall clock jumps', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 7, valueEncoding: 'utf8' })
     const holder = followerOf(ensemble.coords)

@@ -118,6 +118,11 @@ describe('the monotonic clock that includes system sleep (boot clock)', () => {
     assertCounts(host, { ms: 5000, moreMs: 2500 }, () => host.suspend(5000))
   })
 
+  it('keeps its precision if the machine wakes up at a whole second of uptime', () => {
+    const host = new Host()
+    assertCounts(host, { ms: 4435 }, () => host.suspend(4435))
+  })
+
   it('still detects system sleep after the system uptime jumps backwards', () => {
     const host = new Host()
     host.run(60)
