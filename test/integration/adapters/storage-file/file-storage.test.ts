@@ -9,6 +9,7 @@ import { asCoordError } from '../../../../adapters/storage-file/failures.ts'
 import { FileStore } from '../../../../adapters/storage-file/file-store.ts'
 import { type Files, NodeFiles } from '../../../../adapters/storage-file/files.ts'
 import { FileStorage } from '../../../../adapters/storage-file/index.ts'
+import { segmentName } from '../../../../adapters/storage-file/layout.ts'
 import { GuardedStorage } from '../../../../adapters/storage-shared/guarded-storage.ts'
 import { lock } from '../../../../adapters/storage-shared/lock.ts'
 import type { CoordError } from '../../../../lib/base/errors.ts'
@@ -17,6 +18,7 @@ import type { Storage } from '../../../../lib/ports/index.ts'
 import { storageSuite } from '../../../../lib/suites/index.ts'
 import { copyInUse } from '../../../support/copy-in-use.ts'
 import { TempFolder } from '../../../support/temp-folder.ts'
+import { until } from '../../../support/until.ts'
 import { opened, storageOn } from './crash-runs.ts'
 import { plain, record } from './model.ts'
 import { errorOf, everythingSurvives, nothingSurvives, VirtualFileDisk } from './virtual-files.ts'
@@ -344,6 +346,8 @@ describe('FileStorage', () => {
         const store = directory.at('store')
         const first = new FileStorage(store, { segmentBytes })
         await first.open()
+        // The store would otherwise create its next segment during the deletion.
+        await until('the preallocation', async () => (await readdir(store)).includes(segmentName(2)))
         await rm(store, { recursive: true })
         await assert.rejects(new FileStorage(store, { segmentBytes }).open(), {
           code: 'COORD_STORE_LOCKED',
