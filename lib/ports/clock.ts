@@ -22,7 +22,7 @@ export interface Clock {
   sinceBoot?(): { readonly id: string; readonly ms: number } | undefined
   /**
    * Returns the total time that `now` has added so far for suspensions of the machine. Implement it if that time is
-   * rounded up: a leader does not count it towards session timeouts.
+   * rounded up: it does not count in a wait for another process's lease.
    */
   suspendedMs?(): number
   /** Runs `callback` once, `delayMs` from now. Any finite delay ≥ 0 is allowed, including delays beyond 2³¹ ms. */

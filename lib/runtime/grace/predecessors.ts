@@ -6,7 +6,9 @@
  * ends if the file is rewritten: the file's writer is then still running, and its clients can reach it at another
  * address.
  */
+
 import { messageOf } from '../../base/errors.ts'
+import { setAwakeTimer } from '../../ports/awake-time.ts'
 import type { Timer } from '../../ports/clock.ts'
 import type { MemberOptions } from '../member-options.ts'
 import type { GraceWait, GraceWaits } from './grace-waits.ts'
@@ -194,14 +196,14 @@ export class Predecessors {
     const remainingMs = slackMs + timeoutMs - file.ageMs
     if (remainingMs <= 0) return
     const end = (): void => waits.end(wait)
-    let timer = clock.setTimer(remainingMs, end)
+    let timer = setAwakeTimer(clock, remainingMs, end)
     const unwatch =
       incarnation === undefined
         ? undefined
         : liveness?.watch(incarnation, (state) => {
             if (state !== 'dead') return
             timer.cancel()
-            timer = clock.setTimer(liveness.crashDelayMsOf(incarnation), end)
+            timer = setAwakeTimer(clock, liveness.crashDelayMsOf(incarnation), end)
           })
     const wait: GraceWait = {
       description: `session ${session}`,

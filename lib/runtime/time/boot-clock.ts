@@ -47,7 +47,6 @@ export class BootClock {
   #leadMin = Number.NEGATIVE_INFINITY
   #leadMax = Number.POSITIVE_INFINITY
   #suspendedMs = 0
-  #hasFractions = false
 
   constructor(sources: TimeSources) {
     this.#sources = sources
@@ -79,8 +78,7 @@ export class BootClock {
     const after = monotonic()
     if (Number.isNaN(seconds)) return
     // /proc reports the uptime in hundredths of a second. Without /proc, libuv reports whole seconds.
-    this.#hasFractions ||= !Number.isInteger(seconds)
-    const grainMs = this.#hasFractions ? 10 : 1000
+    const grainMs = Number.isInteger(seconds) ? 1000 : 10
     const leadMin = seconds * 1000 - after - slackMs
     const leadMax = seconds * 1000 + grainMs - before + slackMs
     const isSuspension = leadMin > this.#leadMax

@@ -118,9 +118,10 @@ describe('the monotonic clock that includes system sleep (boot clock)', () => {
     assertCounts(host, { ms: 5000, moreMs: 2500 }, () => host.suspend(5000))
   })
 
-  it('keeps its precision if the machine wakes up at a whole second of uptime', () => {
+  it('does not mistake a change to whole seconds of uptime for system sleep', () => {
     const host = new Host()
-    assertCounts(host, { ms: 4435 }, () => host.suspend(4435))
+    host.grainMs = 1000
+    for (let count = 0; count < 50; count++) assertCounts(host, { ms: 60, moreMs: 0.01 }, () => host.run(60))
   })
 
   it('still detects system sleep after the system uptime jumps backwards', () => {
