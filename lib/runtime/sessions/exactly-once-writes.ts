@@ -34,7 +34,7 @@ export class ExactlyOnceWrites<T extends Numberable> {
   readonly areNumberedByOwner: boolean
   readonly #submit: (request: TreeRequest) => void
   /** The writes that were sent but not applied yet, by cxid. Includes writes whose calls were cancelled. */
-  readonly #unanswered = new IdQueue<UnansweredWrite<T>>()
+  #unanswered = new IdQueue<UnansweredWrite<T>>()
   #nextCxid = 1
   /**
    * The highest cxid for which the client has received the reply. Members may discard cached results up to this cxid.
@@ -55,11 +55,6 @@ export class ExactlyOnceWrites<T extends Numberable> {
   /** The cxid of the next write. */
   get nextCxid(): number {
     return this.#nextCxid
-  }
-
-  /** The calls whose writes may still be applied. */
-  get calls(): readonly T[] {
-    return this.#unanswered.values().map(({ call }) => call)
   }
 
   /**
@@ -105,6 +100,16 @@ export class ExactlyOnceWrites<T extends Numberable> {
   finish(cxid: number): void {
     this.#unanswered.take(cxid)
     if (!this.areNumberedByOwner) this.#answeredThrough = cxid
+  }
+
+  /**
+   * Returns the calls whose writes may still be applied, and frees the writes. The application can keep an ended
+   * session for a long time, for example through a lock.
+   */
+  end(): readonly T[] {
+    const calls = this.#unanswered.values().map(({ call }) => call)
+    this.#unanswered = new IdQueue()
+    return calls
   }
 
   /** Resends all pending writes in order, because a new leader may not have them. */
