@@ -95,11 +95,12 @@ export class TcpTransport implements Transport {
   }
 
   async dial(address: string, limits: TransportLimits, signal: AbortSignal): Promise<Connection> {
+    this.#closing.signal.throwIfAborted()
     const { hostname, port } = new URL(this.normalize(address))
     const socket = this.#track(connect(Number(port), hostname))
     const timer = setTimeout(() => socket.destroy(new Error(`${address} did not answer`)), limits.dialTimeoutMs).unref()
     try {
-      await once(socket, 'connect', { signal: AbortSignal.any([signal, this.#closing.signal]) })
+      await once(socket, 'connect', { signal })
     } catch (error) {
       socket.destroy()
       throw (error as Error).cause ?? error
@@ -123,6 +124,6 @@ export class TcpTransport implements Transport {
   async close(): Promise<void> {
     this.#closing.abort(new CoordError('COORD_CLOSED', 'the transport is closed'))
     this.#server?.close()
-    for (const socket of this.#sockets) socket.destroy()
+    for (const socket of this.#sockets) socket.destroy(socket.connecting ? this.#closing.signal.reason : undefined)
   }
 }

@@ -1,4 +1,5 @@
 /** Tests this replica's access to the archive, and takes over from a leader that has lost its own (rule A12). */
+import { onAbort } from '../../base/aborts.ts'
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
 import type { MemberOptions } from '../member-options.ts'
@@ -62,7 +63,13 @@ export class Failover {
 
   /** Takes over at once, and waits for one upload. A closing replica may be the last one that has access. */
   async takeOverBeforeClosing(signal: AbortSignal): Promise<void> {
-    if (!(await this.#takeOver(0, AbortSignal.any([signal, this.#term.signal]))) || signal.aborted) return
+    const sources = [signal, this.#term.signal]
+    const either = new AbortController()
+    if (sources.some(({ aborted }) => aborted)) either.abort()
+    const releases = sources.map((source) => onAbort(source, () => either.abort()))
+    const isRequested = await this.#takeOver(0, either.signal)
+    for (const release of releases) release()
+    if (!isRequested || signal.aborted) return
     const { options, confirmations } = this.#context
     const { lastZxid } = this.#context.peer().state
     while (!signal.aborted && confirmations.confirmed < lastZxid) await sleep(options.clock, pollMs / 20, signal)
