@@ -4,7 +4,7 @@ import { isInstalled } from '../../test/interop/bootstrap-lease/programs.ts'
 import type { Sample } from '../contenders/contender.ts'
 import { merged } from '../contenders/embedded.ts'
 import { NodeProcess } from '../contenders/node-load.ts'
-import { until, watched } from '../processes.ts'
+import { skipOrFail, until, watched } from '../processes.ts'
 import { ratios } from '../statistics.ts'
 import { transposed } from '../windows.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
@@ -106,7 +106,7 @@ export const archive: Workload = {
   what: "Replicas with a bootstrap lease, with and without an archive in PostgreSQL. CPU time is the replicas' own.",
   async run(settings) {
     if (!isInstalled('postgres')) {
-      settings.progress('the archive is skipped: apt-get install -y postgresql')
+      skipOrFail('the archive needs PostgreSQL: apt-get install -y postgresql')
       return []
     }
     await using server = await PostgresServer.create()
