@@ -1,7 +1,10 @@
 // The member's name, port and founders are derived from the instance number and count that PM2 sets.
 import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 
-const coord = await joinEnsemble(await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) }))
+const coord = await joinEnsemble({
+  ...(await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) })),
+  memoryBudget: 100 * 2 ** 20, // leaves room for a restart within the heap limit in ecosystem.config.cjs
+})
 coord.singleton('mailer', (term) => {
   const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer)) // before another process takes over
