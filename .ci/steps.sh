@@ -102,7 +102,7 @@ steps_of() {
       real_time npm run test:package -- --skip runtimes/ --skip frameworks/ --skip platforms/
       ;;
     runtimes)
-      needs procps util-linux
+      needs bsdutils procps util-linux
       real_time npm run test:package -- runtimes/
       ;;
     frameworks)

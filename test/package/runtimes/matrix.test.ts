@@ -10,6 +10,7 @@ import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { readmePrograms, runTogether, withFreePorts } from '../../repo/docs/together.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { requireProgram } from '../../support/requirements.ts'
 import { type Command, Project } from './project.ts'
 import { binaryOf, commandOf, type Runtime, selectedRuntimes } from './runtimes.ts'
 import { shareFailsOver, storeIsExclusiveAndDurable } from './scenarios.ts'
@@ -104,6 +105,17 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
       const narrow = ['--no-prompt', '--allow-read', '--allow-write', '--allow-net', '--allow-env', '--allow-sys']
       const { printed } = project.start([binaryOf(runtime), 'run', ...narrow, 'share.js', project.newDirectory()])
       await printed(/processes cannot share a member.*--allow-all/)
+    })
+
+  if (runtime.kind === 'deno')
+    it('causes no permission prompt when it looks for the memory limit', async function () {
+      // Deno prompts only on a terminal.
+      requireProgram(this, 'script', 'bsdutils')
+      // The clock and the restart grace period request these paths.
+      const denied = '--deny-read=/proc/uptime,/proc/sys --deny-write'
+      const deno = `'${binaryOf(runtime)}' run --allow-read=. --allow-env --allow-sys ${denied} in-memory.js`
+      const { printed } = project.start(['script', '-qfc', deno, '/dev/null'])
+      assert.equal(await printed(/Deno requests .*|^ok\b/m), 'ok')
     })
 
   it('runs the CLI', async () => {

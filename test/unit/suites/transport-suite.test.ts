@@ -1,7 +1,22 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork } from '../../../adapters/transport-memory/index.ts'
 import type { Connection, Listener, Transport, TransportLimits } from '../../../lib/ports/index.ts'
 import { type TransportFixture, transportSuite } from '../../../lib/suites/index.ts'
 import { expectKilled, testTogether } from './run-suite.ts'
+
+/** Sends one frame at a time, like a socket whose kernel buffer is full. */
+function withSendQueue(sound: Connection): Partial<Connection> {
+  let sent = Promise.resolve()
+  return {
+    send(frame, written) {
+      sent = sent.then(async () => {
+        await sleep(1)
+        sound.send(frame)
+        written?.()
+      })
+    },
+  }
+}
 
 /**
  * Connection faults. Each entry has a description, the test that must detect the fault, and the faulty implementation.
@@ -67,6 +82,16 @@ const connectionMutants: [what: string, killer: string, mutate: (sound: Connecti
         if (written !== undefined) queueMicrotask(written)
       },
     }),
+  ],
+  [
+    'a `bufferedBytes` that ignores the queued frames',
+    'bufferedBytes counts the frames that are still queued',
+    (sound) => ({ ...withSendQueue(sound), bufferedBytes: 0 }),
+  ],
+  [
+    'a close() that drops the queued frames',
+    'close writes the frames that are still queued',
+    (sound) => withSendQueue(sound),
   ],
   [
     'a `closed` handler that runs twice',

@@ -228,6 +228,18 @@ describe('a job queue', () => {
     assert.match(String(warnings[0]), /"males" has no workers \(waiting jobs: 1\)/)
   })
 
+  it('warns once if every request submits through a new client for the same namespace', async () => {
+    await using ensemble = await open(1)
+    const [a] = ensemble.coords
+    const warnings = await warningsDuring(async () => {
+      for (let count = 0; count < 3; count += 1) {
+        await ensemble.until(a.namespace('/shop').jobs('males').submit(count))
+        await ensemble.advance(61_000)
+      }
+    })
+    assert.equal(warnings.length, 1)
+  })
+
   it('validates job values with `parse` on submission and before each run', async () => {
     await using ensemble = await open(1)
     const [a] = ensemble.coords

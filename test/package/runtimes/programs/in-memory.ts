@@ -1,0 +1,6 @@
+import { joinEnsemble } from 'embedded-coord'
+
+const coord = await joinEnsemble()
+await coord.create('/greeting')
+await coord.close()
+console.log('ok')
