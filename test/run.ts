@@ -61,6 +61,8 @@ const matches = (file: string, parts: readonly string[]): boolean => parts.some(
 const files = all.filter((file) => (filters.length === 0 || matches(file, filters)) && !matches(file, values.skip))
 const jobs = Math.min(files.length, values.jobs === undefined ? Math.min(...jobLimits) : Number(values.jobs))
 const speeds: Readonly<Record<string, string>> = { fast: '(?!.*@slow)', slow: '(?=.*@slow)' }
+/** The watchdog waits half as long again, so that any hung test fails within two minutes. */
+const hangMs: Readonly<Record<string, number>> = { fast: 60_000, slow: 80_000 }
 const speed = values.speed === undefined ? '' : (speeds[values.speed] ?? fail('--speed must be fast or slow'))
 const grep = speed === '' ? values.grep : `^${speed}.*(?:${values.grep ?? ''})`
 const mocha = [
@@ -69,7 +71,7 @@ const mocha = [
   ...(jobs > 1 ? ['--parallel', `--jobs=${jobs}`] : []),
   ...(hasMode ? ['--require=test/behaviour/modes/exceptions.ts'] : []),
   ...(process.env['NODE_V8_COVERAGE'] ? ['--require=test/support/keep-coverage.ts'] : []),
-  ...(values.speed === 'fast' ? ['--timeout=60000', '--require=test/support/watchdog.ts'] : []),
+  ...(values.speed === undefined ? [] : [`--timeout=${hangMs[values.speed]}`, '--require=test/support/watchdog.ts']),
   ...(grep === undefined ? [] : [`--grep=${grep}`]),
 ]
 process.exitCode = spawnSync(process.execPath, [...mocha, ...files], { stdio: 'inherit' }).status ?? 1
