@@ -47,6 +47,8 @@ const retryAlsoMax = 200
 export class StepCalls {
   /** The calls that have not been settled, by id. */
   readonly open = new Map<string, Call>()
+  /** The open calls that a step's function awaits. */
+  readonly awaitedBySteps = new Set<Call>()
   readonly events = new StepEvents()
   turn = 0
   readonly #journal: StepJournal
@@ -138,6 +140,10 @@ export class StepCalls {
     promise.onHandled = () => {
       call.awaitedIn = this.#isInsideStep() ? 'step' : this.turn
       if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call)
+      if ((isNested || call.awaitedIn === 'step') && this.open.get(id) === call) {
+        this.awaitedBySteps.add(call)
+        this.#onAwaited()
+      }
       if (call.isAwaited) return
       call.isAwaited = true
       if (call.failedAt !== undefined) this.#awaitedFailures.push(call.failedAt)
@@ -160,6 +166,7 @@ export class StepCalls {
   }
 
   remove(call: Call): void {
+    this.awaitedBySteps.delete(call)
     if (this.open.delete(call.id) && call.isAwaited) this.#awaited -= 1
   }
 

@@ -611,7 +611,19 @@ export class StepRunner {
       if (patienceMs <= 0) return this.#suspend()
       leftMs = Math.min(leftMs, patienceMs)
     }
+    if (!isStopping && [...this.#calls.awaitedBySteps].some(({ id }) => this.#waits.pending.has(id)))
+      return this.#untilChangeOrEdit(leftMs)
     return this.#untilChange(leftMs, !isStopping && this.#waits.pending.size > 0)
+  }
+
+  /** An edit deletes the history, so no entry would ever end the wait of a step. The run then gives up the job. */
+  async #untilChangeOrEdit(ms: number): Promise<void> {
+    const { context, session, job, run } = this.#host
+    const until = context.clock.now() + ms
+    const stat = await session.exists(job, { watch: this.#onAppended })
+    const isEdited = stat !== undefined && stat.mzxid > run.token && this.#replacements === 0
+    if (isEdited && !this.#isChanged) this.#host.stop()
+    await this.#untilChange(until - context.clock.now(), true)
   }
 
   #abandon(task: Task): void {

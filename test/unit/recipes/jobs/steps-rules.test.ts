@@ -419,6 +419,42 @@ describe('a job that replaces itself', () => {
   })
 })
 
+describe('an edit of a job whose step is waiting', () => {
+  const waits: Record<string, (run: JobRun, ensemble: Ensemble) => Promise<unknown>> = {
+    'an event': (run) => run.step('ship', () => run.waitFor('packed')),
+    'a long sleep': (run) => run.step('ship', () => run.sleep('nap', 86_400_000)),
+    'a child job': (run, { coords }) => run.step('ship', () => run.child('label', coords[0].jobs('labels'), 1)),
+    'an event that the job function has requested': (run, ensemble) => {
+      const packed = run.waitFor('packed')
+      packed.catch(() => {})
+      return run.step('ship', () => ensemble.sleep(100).then(async () => await packed))
+    },
+  }
+  for (const [what, wait] of Object.entries(waits))
+    test(`restarts the job that waits for ${what}`, async (ensemble) => {
+      await warningsDuring(async () => {
+        const { jobs, errors, result } = await start(ensemble, (value, run) =>
+          value === 1 ? wait(run, ensemble) : 'edited',
+        )
+        await ensemble.advance(1000)
+        await ensemble.until(jobs.submit(2, { id: 'x', replace: true }))
+        assert.deepEqual([await result(), errors], ['edited', []])
+      })
+    })
+
+  test('does not abort a step that only runs beside a wait', async (ensemble) => {
+    const aborted: boolean[] = []
+    const { jobs, result } = await start(ensemble, async (value, run) => {
+      void run.waitFor('cancel').then(() => {})
+      await run.step('charge', (step) => ensemble.sleep(2000).then(() => aborted.push(step.signal.aborted)))
+      return value
+    })
+    await ensemble.advance(1000)
+    await ensemble.until(jobs.submit(2, { id: 'x', replace: true }))
+    assert.deepEqual([await result(), aborted], [2, [false, false]])
+  })
+})
+
 describe('the backoff that a step requests', () => {
   for (const holder of ['step', 'run'] as const)
     test(`through ${holder}.retryInMs does not affect a parallel or a later step`, async (ensemble) => {
