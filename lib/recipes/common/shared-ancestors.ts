@@ -6,7 +6,7 @@
  * permission would expose the nodes themselves.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { type Acl, creatorsOf } from '../../core/tree/acl.ts'
+import { type Acl, type AclEntry, creatorsOf, isPermitted, noIdentities } from '../../core/tree/acl.ts'
 import { withCreators, withoutCreators } from '../../core/tree/shared-acl.ts'
 import { parentOf } from './paths.ts'
 
@@ -47,29 +47,51 @@ export function protectedAncestorAcl({ protectedNamespace }: AncestorContext, ac
   return withCreators(acl, creatorsOf(protectedNamespace.acl))
 }
 
-/** By session and path: the running calls of `unshareRecipePath`, which a burst of writes shares. */
-const unsharing = new WeakMap<RecipeSession, Map<string, Promise<void>>>()
+/** By session and path: the running changes of ACLs, which a burst of writes shares. */
+const unsharing = new WeakMap<RecipeSession, Map<string, Promise<unknown>>>()
 
 /**
- * Stops other identities from creating in the recipe's own path, if a recipe further down has created that path as a
- * shared ancestor. `written` is the node that the caller is writing. Never rejects: a path that is missing or belongs
- * to another identity stays as it is.
+ * Stops other identities from creating in the recipe's own path or its protected namespace, if a recipe further down has
+ * created that path as a shared ancestor. `written` is the node that the caller is writing. Never rejects: a path that
+ * is missing or belongs to another identity stays as it is.
  */
 export function unshareRecipePath(
-  { recipePaths }: AncestorContext,
+  context: AncestorContext,
   session: RecipeSession,
   written: string,
-): Promise<void> | undefined {
-  const path = recipePaths?.find((own) => own !== '' && `${written}/`.startsWith(`${own}/`))
-  if (path === undefined) return undefined
-  const running = unsharing.get(session) ?? new Map<string, Promise<void>>()
-  const unshare = async (): Promise<void> => {
-    const { acl, stat } = await session.getAcl(path)
+): Promise<unknown> | undefined {
+  const path = context.recipePaths?.find((own) => own !== '' && `${written}/`.startsWith(`${own}/`))
+  const recipe = path === undefined ? undefined : unshare(session, path, withoutCreators)
+  const namespace = unshareNamespace(context, session)
+  return recipe && namespace ? Promise.all([recipe, namespace]) : (recipe ?? namespace)
+}
+
+/** Shares the root of a protected namespace only with the creators of its `recipeAcl`, instead of with everyone. */
+export function unshareNamespace(
+  { protectedNamespace }: AncestorContext,
+  session: RecipeSession,
+): Promise<unknown> | undefined {
+  if (protectedNamespace === undefined || isPermitted(protectedNamespace.acl, 'c', noIdentities)) return undefined
+  return unshare(session, protectedNamespace.root, (acl) => {
     const own = withoutCreators(acl)
-    if (own !== acl) await session.setAcl(path, own, stat)
+    const isOpen = own !== acl && isPermitted(acl, 'c', noIdentities)
+    return isOpen ? (withCreators(own, creatorsOf(protectedNamespace.acl)) ?? own) : acl
+  })
+}
+
+function unshare(
+  session: RecipeSession,
+  path: string,
+  restrict: (acl: readonly AclEntry[]) => readonly AclEntry[],
+): Promise<unknown> | undefined {
+  const running = unsharing.get(session) ?? new Map<string, Promise<unknown>>()
+  const change = async (): Promise<void> => {
+    const { acl, stat } = await session.getAcl(path)
+    const restricted = restrict(acl)
+    if (restricted !== acl) await session.setAcl(path, restricted, stat)
   }
   const forget = (): void => void running.delete(path)
-  if (!running.has(path)) unsharing.set(session, running.set(path, unshare().then(forget, forget)))
+  if (!running.has(path)) unsharing.set(session, running.set(path, change().then(forget, forget)))
   return running.get(path)
 }
 

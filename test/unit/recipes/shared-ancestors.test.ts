@@ -149,6 +149,22 @@ describe('the ancestors of a recipe with an ACL', () => {
       await shop.create('/a/mails')
     })
 
+  for (const [recipe, use] of Object.entries(recipes))
+    test(`are no longer shared once they are the root of a protected namespace (${recipe})`, async (payroll, shop) => {
+      const outer = payroll.namespace('/payroll', { recipeAcl: acl })
+      await payroll.namespace('/payroll/eu', { recipeAcl: acl }).counter('/runs').add()
+      await use(outer, 'salaries')
+      assert.equal(await codeOf(shop.create('/payroll/forged')), 'COORD_NO_AUTH')
+    })
+
+  test('stay shared with the identities of the namespace whose root they become', async (payroll, shop) => {
+    const recipeAcl = [...acl, { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cdrwa' }]
+    await payroll.counter('/app/runs', { acl }).add()
+    await payroll.namespace('/app', { recipeAcl }).claim('salaries')
+    assert.deepEqual(await sharedPaths(payroll), [])
+    await shop.create('/app/mails')
+  })
+
   test('let another identity remove its own barriers and nodes', async (payroll, shop) => {
     await payroll.barrier('/a/salaries', { acl }).set()
     for (const options of [{}, { acl }]) {
