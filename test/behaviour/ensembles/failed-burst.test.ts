@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import type { Coord, Session } from '../../../lib/index.ts'
+import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
 
 setFlagsFromString('--expose-gc')
 const collect = runInNewContext('gc') as () => void
@@ -14,7 +15,7 @@ function bufferBytes(): number {
 }
 
 /** Returns the bytes that stay in memory after a burst of 60 MB has failed. */
-async function retainedAfterBurst(ensemble, writer): Promise<number> {
+async function retainedAfterBurst(ensemble: TestEnsemble<3>, writer: Coord | Session): Promise<number> {
   const [coord, ...others] = ensemble.coords
   const before = bufferBytes()
   ensemble.partition([coord], others)
