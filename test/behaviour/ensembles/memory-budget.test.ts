@@ -257,6 +257,7 @@ describe('the reserve above the memory budget @slow', () => {
     'use a new rate-limit key': (coord, id) => coord.rateLimit('api', { limit: 1, perMs: 1000 }).tryTake(id),
     'submit to their own queue': (coord) => coord.jobs('mails').submit(''),
     'put an item': (coord) => coord.queue('/receipts').put(1),
+    'publish to a new topic': (coord, id) => coord.namespace(`/${id}`).topic('/news').publish(1),
   }
   for (const [title, write] of Object.entries(writes))
     it(`drains jobs that ${title}, and still rejects the same write of a producer`, async () => {
