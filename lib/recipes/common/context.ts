@@ -202,11 +202,14 @@ export function runQueued<T>(
   const begun = context.clock.now()
   return limiter.run(async () => {
     const hasWaited = context.clock.now() > begun
-    if (hasWaited && !(await isServedBy(context, begun + context.requestTimeoutMs)))
-      throw new CoordError('COORD_NO_QUORUM')
+    if (hasWaited && !(await isServedBy(context, begun + context.requestTimeoutMs))) throw noQuorumError(context)
     return call()
   }, signal)
 }
+
+/** The error of a call that was never sent, because the client is not connected. */
+export const noQuorumError = ({ session }: Pick<RecipeContext, 'session'>): CoordError =>
+  new CoordError('COORD_NO_QUORUM', `the request was not sent: ${session.describeDelay()}`)
 
 /**
  * Awaits a promise, but rejects with `COORD_NO_QUORUM` if the client is not connected when the request timeout expires.
@@ -215,7 +218,7 @@ export function withRequestTimeout<T>(context: RecipeContext, waited: Promise<T>
   let timer: { cancel(): void } | undefined
   const late = new Promise<never>((_resolve, reject) => {
     timer = context.clock.setTimer(context.requestTimeoutMs, () => {
-      if (context.state !== 'connected') reject(new CoordError('COORD_NO_QUORUM'))
+      if (context.state !== 'connected') reject(noQuorumError(context))
     })
   })
   return Promise.race([waited, late]).finally(() => timer?.cancel())
@@ -277,7 +280,7 @@ interface QueuedWrite {
 export async function awaitQuorum(context: RecipeContext, queue: () => QueuedWrite[]): Promise<void> {
   while (queue().length > 0 && !hasEnded(context)) {
     if (await isServedBy(context, (queue()[0] as QueuedWrite).since + context.requestTimeoutMs)) return
-    if (!hasEnded(context)) queue().shift()?.reject(new CoordError('COORD_NO_QUORUM'))
+    if (!hasEnded(context)) queue().shift()?.reject(noQuorumError(context))
   }
 }
 
@@ -292,7 +295,7 @@ export async function untilFeatureLevelKnown(context: RecipeContext, signal?: Ab
   if (context.session.level === undefined && !hasEnded(context))
     await isServedBy(context, context.clock.now() + context.requestTimeoutMs, signal)
   if (context.session.level !== undefined) return
-  throw hasEnded(context) ? sessionEndedError(context) : new CoordError('COORD_NO_QUORUM')
+  throw hasEnded(context) ? sessionEndedError(context) : noQuorumError(context)
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   ignoring,
   isClosed,
   isOutage,
+  noQuorumError,
   type RecipeContext,
   type RecipeSession,
   retryAcrossSessions,
@@ -118,9 +119,12 @@ const deniedKeysMax = 10_000
  */
 const latePart = 32
 
+const unsentError = (context: RecipeContext): CoordError =>
+  isClosed(context) ? new CoordError('COORD_CLOSED') : noQuorumError(context)
+
 /** Throws unless the client is connected to a quorum, so that the application can choose to fail open or closed. */
 export function requireQuorum(context: RecipeContext): void {
-  if (context.state !== 'connected') throw new CoordError(isClosed(context) ? 'COORD_CLOSED' : 'COORD_NO_QUORUM')
+  if (context.state !== 'connected') throw unsentError(context)
 }
 
 /** Returns how many of the keys fit into one operation. */
@@ -289,9 +293,8 @@ export class LimitCalls {
       this.#rejectWaiting()
       outage = clock.setTimer(outageMs, () => {
         isCancelled = true
-        rejectAll(
-          new CoordError('COORD_CONNECTION_LOSS', 'the quorum was lost before the rate limit call was answered'),
-        )
+        const cause = this.#context.session.describeDelay()
+        rejectAll(new CoordError('COORD_CONNECTION_LOSS', `the rate limit call was sent, but not answered: ${cause}`))
       })
     })
     try {
@@ -338,8 +341,7 @@ export class LimitCalls {
     const waiting = [...[...this.#calls.values()].flat(), ...this.#peeks]
     this.#calls = new Map()
     this.#peeks = []
-    for (const { reject } of waiting)
-      reject(new CoordError(isClosed(this.#context) ? 'COORD_CLOSED' : 'COORD_NO_QUORUM'))
+    for (const { reject } of waiting) reject(unsentError(this.#context))
   }
 
   /**

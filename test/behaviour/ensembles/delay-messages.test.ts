@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
 import { logOutages } from '../../../lib/join/log-outages.ts'
 import { FirstContact } from '../../../lib/remote/client/first-contact.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { Fleet } from '../../unit/remote/fleet.ts'
 
@@ -26,6 +27,19 @@ describe('the cause in a message about a delay', () => {
     fleet.separate(fleet.machine)
     await fleet.advance(3_000)
     await assert.rejects(fleet.until((fleet.machine.coord as Coord).create('/a')), /this member has no quorum/)
+  })
+
+  it("is the member's own disk if that fails the calls of recipes", async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, durable: true, valueEncoding: 'json' })
+    using _ = capturedWarnings()
+    const [coord] = ensemble.coords
+    const limit = coord.rateLimit('api', { limit: 5, perMs: 1000 })
+    const calls = [() => limit.tryTake('key'), () => coord.topic('/news').publish(1)]
+    await ensemble.until(limit.tryTake('key'))
+    ensemble.fillDisk(coord)
+    coord.create('/a').catch(() => {})
+    await ensemble.advance(1_000)
+    for (const call of calls) await assert.rejects(ensemble.until<unknown>(call()), /no space left/)
   })
 
   it('is the connection if an upload outlasts the lease', async () => {
