@@ -94,7 +94,7 @@ export class DiskBudget {
     const isLow = dataBytes >= (this.#isLow ? 0.8 : 1) * warningShare * this.bytes
     if (isLow && !this.#isLow)
       this.#handlers.warn(
-        `the store's volume is enough for ${bytesText(this.bytes)} of data, and the data takes about ${bytesText(dataBytes)}. A store needs twice its data plus the log: enlarge the volume or delete data, or growth will be rejected`,
+        `the store's volume is enough for ${bytesText(this.bytes)} of data, and the data takes about ${bytesText(dataBytes)}. A store needs room for further copies of its data, and for the log: enlarge the volume or delete data, or growth will be rejected`,
       )
     this.#isLow = isLow
     if (!isLow) this.stop()
