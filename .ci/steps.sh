@@ -8,8 +8,8 @@
 #
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
-full_groups='world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments zookeeper'
-full_groups+=' ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
+full_groups='world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments crashes'
+full_groups+=' zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # The gate installs only package versions that were published before this date. Advance it with each release.
 gate_packages_before=2026-12-27
@@ -76,8 +76,12 @@ steps_of() {
       real_time npm run test:integration -- --skip deployments/
       ;;
     deployments)
-      needs bsdutils procps util-linux
-      real_time npm run test:integration -- deployments/
+      needs bsdutils chromium procps util-linux
+      real_time npm run test:integration -- deployments/ --skip kill-cycles --skip full-memory
+      ;;
+    crashes)
+      # Each of these tests keeps both cores busy.
+      real_time npm run test:integration -- --jobs 1 kill-cycles full-memory
       ;;
     zookeeper)
       needs zookeeper default-jdk-headless python3-kazoo libcurator-recipes-java libcurator-test-java libzookeeper-java \
