@@ -52,8 +52,9 @@ async function survive(
     assert.deepEqual((await world.until(first.getChildren('/'), 'a read', 10_000)).children, ['tenants', 'zookeeper'])
     assert.deepEqual((await world.until(first.getChildren('/tenants'), 'a read', 10_000)).children, ['a'])
   }
-  // The fuzzed connections must not leak sessions or watches.
-  await advance(60_000)
+  // The fuzzed connections must not leak sessions or watches. A mutated greeting can request a long session timeout.
+  const timeoutsMs = [...(machines[0]?.member?.state.sessions.values() ?? [])].map(({ timeoutMs }) => timeoutMs)
+  await advance(50_000 + Math.max(...timeoutsMs))
   assert.deepEqual(held(), before)
   await world.end()
 }
