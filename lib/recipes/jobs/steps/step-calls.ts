@@ -47,13 +47,13 @@ const retryAlsoMax = 200
 export class StepCalls {
   /** The calls that have not been settled, by id. */
   readonly open = new Map<string, Call>()
-  /** The open calls that a step's function awaits. */
-  readonly awaitedBySteps = new Set<Call>()
+  /** The names of the steps that have awaited each open call. Without an async context, a name can be unknown. */
+  readonly awaitingSteps = new Map<Call, Set<string | undefined>>()
   readonly events = new StepEvents()
   turn = 0
   readonly #journal: StepJournal
   readonly #onAwaited: () => void
-  readonly #isInsideStep: () => boolean
+  readonly #callingStep: () => string | undefined
   /** The number of entries that delivery has passed. */
   #cursor = 0
   /** Outcomes that delivery had passed before the function made their calls, such as early events. */
@@ -65,10 +65,10 @@ export class StepCalls {
   #lastHandled = -1
   readonly #failedCalls = new WeakMap<object, Call>()
 
-  constructor(journal: StepJournal, onAwaited: () => void, isInsideStep: () => boolean) {
+  constructor(journal: StepJournal, onAwaited: () => void, callingStep: () => string | undefined) {
     this.#journal = journal
     this.#onAwaited = onAwaited
-    this.#isInsideStep = isInsideStep
+    this.#callingStep = callingStep
   }
 
   /** Whether the function awaits an open call. */
@@ -138,10 +138,11 @@ export class StepCalls {
       promise.onHandled?.()
     }
     promise.onHandled = () => {
-      call.awaitedIn = this.#isInsideStep() ? 'step' : this.turn
+      const step = this.#callingStep()
+      call.awaitedIn = step === undefined ? this.turn : 'step'
       if (call.eventAt !== undefined) this.events.noteEvent(call.eventAt, call)
-      if ((isNested || call.awaitedIn === 'step') && this.open.get(id) === call) {
-        this.awaitedBySteps.add(call)
+      if ((isNested || step !== undefined) && this.open.get(id) === call) {
+        this.awaitingSteps.set(call, (this.awaitingSteps.get(call) ?? new Set()).add(step ?? parent))
         this.#onAwaited()
       }
       if (call.isAwaited) return
@@ -166,7 +167,7 @@ export class StepCalls {
   }
 
   remove(call: Call): void {
-    this.awaitedBySteps.delete(call)
+    this.awaitingSteps.delete(call)
     if (this.open.delete(call.id) && call.isAwaited) this.#awaited -= 1
   }
 

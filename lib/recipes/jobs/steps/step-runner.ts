@@ -113,7 +113,7 @@ export class StepRunner {
     this.#firstPosition = journal.position
     this.#lastReplayedAt = journal.lastResultAt
     this.#activeAt = clock.now()
-    this.#calls = new StepCalls(journal, this.#wake, () => this.#isInsideStep)
+    this.#calls = new StepCalls(journal, this.#wake, () => this.#callingStep)
     this.#writer = new StepWriter(host, journal)
     this.#attempts = new StepAttempts(host, journal, this.#writer)
     const listener = {
@@ -611,9 +611,16 @@ export class StepRunner {
       if (patienceMs <= 0) return this.#suspend()
       leftMs = Math.min(leftMs, patienceMs)
     }
-    if (!isStopping && [...this.#calls.awaitedBySteps].some(({ id }) => this.#waits.pending.has(id)))
-      return this.#untilChangeOrEdit(leftMs)
+    if (!isStopping && this.#hasWaitingStep) return this.#untilChangeOrEdit(leftMs)
     return this.#untilChange(leftMs, !isStopping && this.#waits.pending.size > 0)
+  }
+
+  /** Whether an executing step awaits a sleep, an event or a child job. */
+  get #hasWaitingStep(): boolean {
+    for (const [{ id }, steps] of this.#calls.awaitingSteps)
+      if (this.#waits.pending.has(id) && [...steps].some((step) => step === undefined || this.isExecuting(step)))
+        return true
+    return false
   }
 
   /** An edit deletes the history, so no entry would ever end the wait of a step. The run then gives up the job. */

@@ -445,7 +445,8 @@ describe('an edit of a job whose step is waiting', () => {
   test('does not abort a step that only runs beside a wait', async (ensemble) => {
     const aborted: boolean[] = []
     const { jobs, result } = await start(ensemble, async (value, run) => {
-      void run.waitFor('cancel').then(() => {})
+      const cancelled = run.waitFor('cancel')
+      await run.step('quote', () => Promise.race([cancelled, ensemble.sleep(10)]))
       await run.step('charge', (step) => ensemble.sleep(2000).then(() => aborted.push(step.signal.aborted)))
       return value
     })
