@@ -12,7 +12,9 @@ export interface RecipeAcl {
 
 /** A namespace that has a `recipeAcl`. Recipes open no node at or below its root further than that ACL. */
 export interface ProtectedNamespace {
+  /** The root and the ACL of the outermost such namespace. `acl` is that of the innermost. */
   readonly root: string
+  readonly rootAcl: readonly AclEntry[]
   readonly acl: readonly AclEntry[]
 }
 

@@ -71,11 +71,11 @@ export function unshareNamespace(
   { protectedNamespace }: AncestorContext,
   session: RecipeSession,
 ): Promise<unknown> | undefined {
-  if (protectedNamespace === undefined || isPermitted(protectedNamespace.acl, 'c', noIdentities)) return undefined
+  if (protectedNamespace === undefined || isPermitted(protectedNamespace.rootAcl, 'c', noIdentities)) return undefined
   return unshare(session, protectedNamespace.root, (acl) => {
     const own = withoutCreators(acl)
     const isOpen = own !== acl && isPermitted(acl, 'c', noIdentities)
-    return isOpen ? (withCreators(own, creatorsOf(protectedNamespace.acl)) ?? own) : acl
+    return isOpen ? (withCreators(own, creatorsOf(protectedNamespace.rootAcl)) ?? own) : acl
   })
 }
 

@@ -160,7 +160,7 @@ describe('the ancestors of a recipe with an ACL', () => {
   test('stay shared with the identities of the namespace whose root they become', async (payroll, shop) => {
     const recipeAcl = [...acl, { scheme: 'digest', id: digestId('shop', '2'), permissions: 'cdrwa' }]
     await payroll.counter('/app/runs', { acl }).add()
-    await payroll.namespace('/app', { recipeAcl }).claim('salaries')
+    await payroll.namespace('/app', { recipeAcl }).namespace('/eu', { recipeAcl: acl }).claim('salaries')
     assert.deepEqual(await sharedPaths(payroll), [])
     await shop.create('/app/mails')
   })
