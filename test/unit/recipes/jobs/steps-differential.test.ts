@@ -55,6 +55,13 @@ describe('a random workflow @slow', () => {
         s.effects.sort()
       }
       const current = await observe({ run })
-      for (const release of releases) assert.equal(current, await observe({ run }, release), release)
+      for (const release of releases) {
+        const released = await observe({ run }, release).catch((error: Error) => {
+          // A nested step or a report can hang a job in 0.3.0, which then has no outcome to compare.
+          const mayHang = release === '0.3.0' && /"kind":"(?:nested|report)"/.test(JSON.stringify(plan))
+          if (!mayHang || !error.message.includes('took more than')) throw error
+        })
+        if (released !== undefined) assert.equal(current, released, release)
+      }
     })
 })
