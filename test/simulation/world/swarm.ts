@@ -151,8 +151,10 @@ export function planOf(seed: number): Plan {
   const holders = drawHolders(new Random(seed, 'holders'), size)
   const { watchers, windowChanges } = drawWatchers(new Random(seed, 'watchers'), size)
   const { counterLast } = ensemble.tight
+  const { frameBytesMax: _, ...withUsualFrames } = ensemble.tight
   const tight = {
-    ...ensemble.tight,
+    // This workload writes values that a small frame cannot carry.
+    ...(recipes.some(({ name }) => name === 'ownWrites') ? withUsualFrames : ensemble.tight),
     ...(windowChanges === undefined ? {} : { windowChanges }),
     ...drawSlice(new Random(seed, 'slice')),
     // The workloads of recipes expect their writes to be accepted.
