@@ -128,9 +128,3 @@ export function machineCpuSeconds(): number {
 
 /** A monotonic clock in milliseconds, shared by all processes on the machine. */
 export const sharedClockMs = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
-
-/** Reports a measurement that cannot run. In the full run it throws, so that a failed installation cannot pass. */
-export function skipOrFail(reason: string): void {
-  if (process.env['CI_FULL']) throw new Error(reason)
-  console.error(`skipped: ${reason}`)
-}

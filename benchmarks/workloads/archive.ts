@@ -1,10 +1,11 @@
 /** Measures what the archive costs: CPU time per write, and the time, memory and stalls of a restore and a snapshot. */
 import { PostgresServer } from '../../test/interop/bootstrap-lease/postgres-server.ts'
 import { isInstalled } from '../../test/interop/bootstrap-lease/programs.ts'
+import { reportSkip } from '../../test/support/requirements.ts'
 import type { Sample } from '../contenders/contender.ts'
 import { merged } from '../contenders/embedded.ts'
 import { NodeProcess } from '../contenders/node-load.ts'
-import { skipOrFail, until, watched } from '../processes.ts'
+import { until, watched } from '../processes.ts'
 import { ratios } from '../statistics.ts'
 import { transposed } from '../windows.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
@@ -106,7 +107,7 @@ export const archive: Workload = {
   what: "Replicas with a bootstrap lease, with and without an archive in PostgreSQL. CPU time is the replicas' own.",
   async run(settings) {
     if (!isInstalled('postgres')) {
-      skipOrFail('the archive needs PostgreSQL: apt-get install -y postgresql')
+      reportSkip('the archive needs PostgreSQL: apt-get install -y postgresql')
       return []
     }
     await using server = await PostgresServer.create()

@@ -6,18 +6,11 @@ import type { ChildProcess } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../test/support/free-ports.ts'
+import { reportSkip } from '../../test/support/requirements.ts'
 import { NodeProcess } from '../contenders/node-load.ts'
 import { installedPackages } from '../contenders/npm.ts'
 import { redis } from '../contenders/redis.ts'
-import {
-  cpuNanoseconds,
-  endProcess,
-  removeFolder,
-  scratchFolder,
-  skipOrFail,
-  startServer,
-  until,
-} from '../processes.ts'
+import { cpuNanoseconds, endProcess, removeFolder, scratchFolder, startServer, until } from '../processes.ts'
 import { quantile } from '../statistics.ts'
 import { transposed } from '../windows.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
@@ -73,7 +66,7 @@ async function startMembers(name: string, folder: string | undefined, adapterOpt
 async function startRedis(folder: string): Promise<Fleet[]> {
   const installed = redis.missing() === undefined ? installedPackages(...rivalPackages) : undefined
   if (installed === undefined) {
-    skipOrFail(`the comparison with Redis needs npm, and ${redis.missing() ?? 'a network'}`)
+    reportSkip(`the comparison with Redis needs npm, and ${redis.missing() ?? 'a network'}`)
     return []
   }
   const [port] = await freePorts(1)

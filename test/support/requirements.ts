@@ -1,10 +1,14 @@
 /** Programs and privileges that only some machines have. */
 import { spawnSync } from 'node:child_process'
 
-/** Skips the current test or suite. In the full run it fails instead, so that a failed installation cannot pass. */
-export function skipOrFail(context: Mocha.Context, reason: string): never {
+/** Reports work that cannot run. In the full run it throws instead, so that a failed installation cannot pass. */
+export function reportSkip(reason: string): void {
   if (process.env['CI_FULL']) throw new Error(reason)
   console.log(`      skipped: ${reason}`)
+}
+
+export function skipOrFail(context: Mocha.Context, reason: string): never {
+  reportSkip(reason)
   context.skip()
 }
 
