@@ -181,6 +181,8 @@ export class GatewayConnection {
   /** True while processing of received packets is deferred to a later event-loop turn. */
   #isDeferred = false
   #isAtEnd = false
+  /** Whether the client has closed its side of the connection. */
+  #isHalfClosed = false
 
   constructor(socket: Socket, context: ConnectionContext) {
     this.#socket = socket
@@ -201,11 +203,10 @@ export class GatewayConnection {
     })
     // Ignore socket errors. The 'close' event that follows does the cleanup.
     socket.on('error', () => {})
-    // The client has closed its side of the connection. Close this side too, unless it is already closing and still
-    // flushing its output.
     socket.on('end', () => {
+      this.#isHalfClosed = true
       this.#readRest()
-      if (this.#phase !== 'closing') this.end()
+      this.#endIfDrained()
     })
     socket.on('close', () => {
       this.#readRest()
@@ -307,12 +308,23 @@ export class GatewayConnection {
     if (this.#phase === 'open') this.#watchPacket()
   }
 
+  /**
+   * Ends a half-closed connection, unless it is flushing its last output or backpressure still delays its requests. It
+   * does not wait for a barrier, so that a client that has left costs no authentication.
+   */
+  #endIfDrained(): void {
+    const hasRequests =
+      this.#phase === 'open' && this.#isPaused && this.#barrier === undefined && this.#frames.length > 0
+    if (!hasRequests && this.#phase !== 'closing') this.end()
+  }
+
   /** Processes deferred requests that arrived before the client closed the connection. */
   #readRest(): void {
     if (!this.#isDeferred || this.#barrier !== undefined) return
     this.#isAtEnd = true
     this.#isPaused = false
     this.#readPackets()
+    this.#isAtEnd = false
   }
 
   /**
@@ -653,6 +665,7 @@ export class GatewayConnection {
     this.#isPaused = false
     this.#socket.resume()
     this.#readPackets()
+    if (this.#isHalfClosed) this.#endIfDrained()
   }
 
   /** Starts the packet timeout if a packet is partially received, and cancels the timeout otherwise. */

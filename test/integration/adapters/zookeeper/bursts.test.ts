@@ -21,6 +21,8 @@ const read = frame((writer) => {
 /** A socket that delivers nothing while it is paused, and downloads 2 Mbit/s. */
 class SlowClient extends VirtualClient {
   readonly unsent: Buffer[] = []
+  bytesPerMs = 250
+  isHalfClosed = false
   #isPaused = false
 
   override pause(): void {
@@ -37,9 +39,9 @@ class SlowClient extends VirtualClient {
 
   async run(fleet: Fleet, ms: number): Promise<void> {
     for (let at = 0; at < ms; at += 100) {
-      if (at % 3_000 === 0) this.unsent.push(ping)
+      if (at % 3_000 === 0 && !this.isHalfClosed) this.unsent.push(ping)
       while (!this.#isPaused && this.unsent.length > 0) this.send(this.unsent.shift() as Buffer)
-      this.writableLength = Math.max(0, this.writableLength - 25_000)
+      this.writableLength = Math.max(0, this.writableLength - 100 * this.bytesPerMs)
       if (this.writableNeedDrain && this.writableLength === 0) {
         this.writableNeedDrain = false
         this.emit('drain')
@@ -92,5 +94,36 @@ describe('ZooKeeper gateway under a burst', () => {
     const client = await pipeline(fleet, Buffer.concat(Array.from({ length: 1_000 }, () => read)), 200)
     await client.run(fleet, 5_000)
     assert.ok(client.unsent.length > 100)
+  })
+
+  for (const [backlog, packet] of [
+    ['unread replies', read],
+    ['outstanding writes', write],
+  ] as const)
+    it(`processes the requests that wait behind ${backlog} at a half-close @slow`, async () => {
+      await using fleet = await Fleet.start()
+      const client = await pipeline(fleet, packet, 1_050)
+      client.send(Buffer.concat(client.unsent.splice(0)))
+      await fleet.advance(100)
+      client.send(write)
+      client.isHalfClosed = true
+      client.emit('end')
+      // The client can no longer ping, so the backlog must clear within its session timeout.
+      client.bytesPerMs = 10_000
+      for (const from of fleet.machines)
+        for (const to of fleet.machines) fleet.world.network.narrow(from.name, to.name, 10_000)
+      await client.run(fleet, 5_000)
+      const stat = await fleet.until((fleet.machine.coord as Coord).exists('/value'))
+      assert.equal(stat?.version, packet === write ? 1_051 : 1)
+      assert.equal(client.isEnded, true)
+    })
+
+  it('disconnects a half-closed client that never reads its replies @slow', async () => {
+    await using fleet = await Fleet.start()
+    const client = await pipeline(fleet, read, 1_200)
+    await client.run(fleet, 2_000)
+    client.emit('end')
+    await fleet.advance(15_000)
+    assert.equal(client.isEnded, true)
   })
 })
