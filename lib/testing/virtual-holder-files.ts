@@ -40,6 +40,14 @@ export class VirtualHolderFiles implements HolderFiles {
     }
   }
 
+  markSoleMember(): () => void {
+    return () => {}
+  }
+
+  hasSoleMember(): boolean {
+    return false
+  }
+
   find(): readonly FoundHolderFile[] {
     return [...this.#written]
       .filter(([name]) => name !== this.#last)

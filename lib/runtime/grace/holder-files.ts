@@ -106,4 +106,11 @@ export interface HolderFiles {
    * could be incomplete.
    */
   find(): readonly FoundHolderFile[]
+  /**
+   * Records that this member alone forms a quorum and has served clients. The marker lasts until the returned function
+   * is called or the process exits.
+   */
+  markSoleMember(): () => void
+  /** Whether a member that has called `markSoleMember` may be running on this machine. */
+  hasSoleMember(): boolean
 }

@@ -66,8 +66,10 @@ export class Predecessors {
     this.#context = context
   }
 
-  /** Whether any process on this machine may have left behind clients that still hold locks. */
+  /** Whether any process on this machine may still hold locks alone, or have left behind clients that do. */
   mayExist(): boolean {
+    // Check the markers first, because a member can write a holder file just before it exits.
+    if (this.#context.options.holderFiles?.hasSoleMember() === true) return true
     return this.#read()?.some(({ holders }) => holders.length > 0) ?? true
   }
 

@@ -82,6 +82,8 @@ function observed(files: HolderFiles, machine: Machine, onStep: () => void): Hol
     }
   return {
     claim: (at, handlers) => files.claim(at, handlers),
+    markSoleMember: () => files.markSoleMember(),
+    hasSoleMember: () => files.hasSoleMember(),
     begin: () => {
       const own = files.begin()
       return { id: own.id, write: step(own.write.bind(own)), remove: step(own.remove.bind(own)) }

@@ -36,6 +36,7 @@ export class VirtualHost {
   readonly #fleet: Pick<Fleet, 'now' | 'sleep'>
   readonly #claimed = new Map<string, Claimant>()
   readonly #written = new Map<string, Written>()
+  readonly #soleMembers = new Set<VirtualProcess>()
   #count = 0
 
   constructor(fleet: Pick<Fleet, 'now' | 'sleep'>) {
@@ -48,6 +49,12 @@ export class VirtualHost {
       claim: (place, handlers) => this.#claim({ process: machine.process, place, handlers, askers: new Set() }),
       begin: () => this.#begin(machine.process),
       find: () => this.#find(machine.process),
+      markSoleMember: () => {
+        const { process } = machine
+        this.#soleMembers.add(process)
+        return () => void this.#soleMembers.delete(process)
+      },
+      hasSoleMember: () => [...this.#soleMembers].some(({ isDead }) => !isDead),
     }
   }
 
