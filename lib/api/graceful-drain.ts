@@ -3,9 +3,8 @@
  * keep using the client, but no new leadership terms, tasks or queue items are accepted.
  */
 
-import { abortNow, onAbort } from '../base/aborts.ts'
+import { abortNow, onAbort, whenAborted } from '../base/aborts.ts'
 import type { Clock } from '../ports/clock.ts'
-import { whenAborted } from './waiting/waiting.ts'
 
 /** The two deadlines of a drain, as abort signals. */
 export interface DrainSignals {

@@ -26,6 +26,21 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   }
 }
 
+/**
+ * Calls `callback` when the signal aborts, or immediately if it already has. Returns a function that removes the
+ * listener.
+ */
+export function whenAborted(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (signal?.aborted === true) callback()
+  else if (signal !== undefined) return onAbort(signal, callback)
+  return () => {}
+}
+
+/** Forwards an abort and its reason from the signal to the controller. Returns a function that stops forwarding. */
+export function follow(signal: AbortSignal | undefined, controller: AbortController): () => void {
+  return whenAborted(signal, () => controller.abort(signal?.reason))
+}
+
 function share(signal: AbortSignal): Shared {
   const callbacks = new Set<() => void>()
   const notify = (): void => {

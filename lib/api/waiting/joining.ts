@@ -3,10 +3,11 @@
  * wait early.
  */
 
+import { whenAborted } from '../../base/aborts.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CloseOptions } from '../options/closing.ts'
 import { abortError } from '../results.ts'
-import { untilAborted, whenAborted } from './waiting.ts'
+import { untilAborted } from './waiting.ts'
 
 export interface JoiningLimits {
   readonly clock: Clock

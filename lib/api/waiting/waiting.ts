@@ -1,27 +1,12 @@
 /** Helpers for waiting with abort signals and deadlines. */
 
-import { abortNow, onAbort } from '../../base/aborts.ts'
+import { abortNow, follow, onAbort, whenAborted } from '../../base/aborts.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { rethrow } from '../errors/traced.ts'
 import { abortError } from '../results.ts'
 
 export function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw abortError(signal)
-}
-
-/**
- * Calls `callback` when the signal aborts, or immediately if it already has. Returns a function that removes the
- * listener.
- */
-export function whenAborted(signal: AbortSignal | undefined, callback: () => void): () => void {
-  if (signal?.aborted === true) callback()
-  else if (signal !== undefined) return onAbort(signal, callback)
-  return () => {}
-}
-
-/** Forwards an abort and its reason from the signal to the controller. Returns a function that stops forwarding. */
-export function follow(signal: AbortSignal | undefined, controller: AbortController): () => void {
-  return whenAborted(signal, () => controller.abort(signal?.reason))
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The async iterator behind `watch()`. It pulls events from the member on demand. */
 
-import { abortNow } from '../../base/aborts.ts'
+import { abortNow, whenAborted } from '../../base/aborts.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { Consistency, WatchEvent as NodeEvent, StreamEvent, StreamRequest } from '../../ports/session-link.ts'
@@ -8,7 +8,6 @@ import { traced } from '../errors/traced.ts'
 import type { CallOptions } from '../options/call-options.ts'
 import { abortError, withJson } from '../results.ts'
 import type { AnyValue } from '../values/values.ts'
-import { whenAborted } from '../waiting/waiting.ts'
 
 /**
  * An event from `watch()`. With `includeData`, `created` and `changed` events have `data`, or `error` if the data

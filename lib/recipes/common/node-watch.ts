@@ -3,9 +3,9 @@
  * serves the reads and fires the watch, so no message goes to the leader.
  */
 import type { WatchListener } from '../../api/options/call-options.ts'
-import { abortNow } from '../../base/aborts.ts'
+import { abortNow, follow } from '../../base/aborts.ts'
 import { hasCode, hasEnded as isClientOver, type RecipeContext, type RecipeSession } from './context.ts'
-import { backOff, follow } from './waiting.ts'
+import { backOff } from './waiting.ts'
 
 /** One incarnation of a node. A node that is deleted and recreated has a different czxid. */
 export interface NodeIdentity {

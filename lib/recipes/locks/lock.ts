@@ -12,7 +12,8 @@
 
 import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
-import { follow, withDeadline } from '../../api/waiting/waiting.ts'
+import { withDeadline } from '../../api/waiting/waiting.ts'
+import { follow } from '../../base/aborts.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'

@@ -1,10 +1,10 @@
 /** Executes one run of a scheduled job and enforces its timeout. */
 
 import { withJson } from '../../api/results.ts'
+import { follow } from '../../base/aborts.ts'
 import { inContext } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
-import { follow } from '../common/waiting.ts'
 import type { Held } from '../locks/held.ts'
 
 /**

@@ -6,7 +6,7 @@
 
 import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
 import type { MultiOperation } from '../../api/options/call-options.ts'
-import { abortNow } from '../../base/aborts.ts'
+import { abortNow, follow } from '../../base/aborts.ts'
 import { sleep } from '../../base/sleep.ts'
 import {
   DeduplicatedWarning,
@@ -20,7 +20,6 @@ import {
 import type { Mirror, MirrorChange } from '../common/mirror.ts'
 import { SessionScope } from '../common/node-watch.ts'
 import { ensureParent } from '../common/parents.ts'
-import { follow } from '../common/waiting.ts'
 import { enqueue, flushWrites, type WaiterNode } from '../locks/wait-queue.ts'
 import type { WorkersPaths } from './workers-tree.ts'
 

@@ -1,5 +1,5 @@
 /** Tests this replica's access to the archive, and takes over from a leader that has lost its own (rule A12). */
-import { onAbort } from '../../base/aborts.ts'
+import { follow } from '../../base/aborts.ts'
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
 import type { MemberOptions } from '../member-options.ts'
@@ -63,10 +63,8 @@ export class Failover {
 
   /** Takes over at once, and waits for one upload. A closing replica may be the last one that has access. */
   async takeOverBeforeClosing(signal: AbortSignal): Promise<void> {
-    const sources = [signal, this.#term.signal]
     const either = new AbortController()
-    if (sources.some(({ aborted }) => aborted)) either.abort()
-    const releases = sources.map((source) => onAbort(source, () => either.abort()))
+    const releases = [follow(signal, either), follow(this.#term.signal, either)]
     const isRequested = await this.#takeOver(0, either.signal)
     for (const release of releases) release()
     if (!isRequested || signal.aborted) return
