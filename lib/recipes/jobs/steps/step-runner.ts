@@ -33,6 +33,7 @@ import { decodedName, nameOf } from '../../common/paths.ts'
 import { backOff } from '../../common/waiting.ts'
 import { lostError } from '../../locks/held.ts'
 import { throwIfRejected } from '../job-commands.ts'
+import { isReplacedSince } from '../jobs-tree.ts'
 import { StepAttempts } from './step-attempts.ts'
 import { type Call, type RetryPoint, StepCalls } from './step-calls.ts'
 import { labelOf } from './step-errors.ts'
@@ -628,7 +629,7 @@ export class StepRunner {
     const { context, session, job, run } = this.#host
     const until = context.clock.now() + ms
     const stat = await session.exists(job, { watch: this.#onAppended })
-    const isEdited = stat !== undefined && stat.mzxid > run.token && this.#replacements === 0
+    const isEdited = stat !== undefined && isReplacedSince(stat, run.token) && this.#replacements === 0
     if (isEdited && !this.#isChanged) this.#host.stop()
     await this.#untilChange(until - context.clock.now(), true)
   }

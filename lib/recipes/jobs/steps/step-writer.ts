@@ -4,7 +4,7 @@ import { CoordError } from '../../../base/errors.ts'
 import { historyNodesMax, type StepRecord, type SuspendRequest } from '../../../core/jobs/step-records.ts'
 import { hasCode, isOutage, toJson } from '../../common/context.ts'
 import { below } from '../../common/paths.ts'
-import { withRecord } from '../jobs-tree.ts'
+import { isReplacedSince, withRecord } from '../jobs-tree.ts'
 import type { StepHost } from './step-host.ts'
 import { idOf, type StepJournal } from './step-journal.ts'
 
@@ -188,7 +188,7 @@ export class StepWriter {
     await this.#journal.read(session)
     if (this.#journal.position > position) return
     const [assignment, stat] = await Promise.all([session.exists(run.absolute), session.exists(job)])
-    if (assignment?.czxid !== run.token || stat === undefined || stat.mzxid > run.token) loseJob(this.#host)
+    if (assignment?.czxid !== run.token || stat === undefined || isReplacedSince(stat, run.token)) loseJob(this.#host)
     if (position >= historyNodesMax) throw historyFullError()
     this.#reject(item, new CoordError('COORD_QUOTA_EXCEEDED', 'cannot record the step: a quota is exceeded'))
   }
