@@ -70,6 +70,28 @@ export const hangingStores: readonly Scenario[] = [
     }),
   },
   {
+    title: 'a voter whose store already hangs is not elected',
+    mutants: ['X35'],
+    play: forSeeds(8, (seed) => {
+      const [world, leader, ...followers] = serving(durable(5), { seed })
+      const slow = followers[seed % 4] as SimMember
+      const healthy = followers.filter((member) => member !== slow)
+      writeAt(world, leader)
+      slow.diskStalledUntil = world.now + slowMs
+      // Only the slow voter receives the last write, so it has the best log.
+      isolate(world, leader, healthy)
+      submitAt(world, leader, 1)
+      world.runFor(50)
+      leader.crash()
+      const isReplaced = world.runFor(10_000, () => {
+        assert.notEqual(slow.status?.role, 'leading')
+        return world.isServing(healthy)
+      })
+      assert.ok(isReplaced)
+      for (const member of healthy) writeAt(world, member)
+    }),
+  },
+  {
     origin: 'found by the core simulation',
     title: 'a leader whose store hangs yields to a quorum that only its follower can reach',
     play: forSeeds(6, (seed) => {
