@@ -29,6 +29,30 @@ describe('the cause in a message about a delay', () => {
     await assert.rejects(fleet.until((fleet.machine.coord as Coord).create('/a')), /this member has no quorum/)
   })
 
+  it('is an outage that has only just ended', async () => {
+    await using fleet = await Fleet.start({ durable: true, join: { sessionTimeoutMs: 30_000 } })
+    const coord = fleet.machine.coord as Coord
+    fleet.separate(fleet.machine)
+    await fleet.advance(8_000)
+    fleet.world.network.heal()
+    await fleet.until(coord.sync())
+    hangDisks(fleet)
+    await assert.rejects(
+      fleet.until(coord.lock('/lock', { timeoutMs: 100 })),
+      /just recovered from an outage of \d+ ms/,
+    )
+    await fleet.advance(1_000)
+    await assert.rejects(fleet.until(coord.lock('/lock', { timeoutMs: 100 })), blamesSlowness)
+  })
+
+  it("is the session's own burst if a lock waits behind it", async () => {
+    await using fleet = await Fleet.start()
+    const coord = fleet.machine.coord as Coord
+    for (const { name } of fleet.machines) fleet.world.network.narrow(fleet.machine.name, name, 250)
+    for (let index = 0; index < 50; index += 1) coord.create(`/${index}`, new Uint8Array(30_000)).catch(() => {})
+    await assert.rejects(fleet.until(coord.lock('/lock', { timeoutMs: 100 })), /earlier writes of this session/)
+  })
+
   it("is the member's own disk if that fails the calls of recipes", async () => {
     await using ensemble = await createTestEnsemble({ size: 3, durable: true, valueEncoding: 'json' })
     using _ = capturedWarnings()
