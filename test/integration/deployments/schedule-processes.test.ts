@@ -46,6 +46,8 @@ describe('a schedule shared by three processes', () => {
     while (began.length < firings) {
       const enough = began.length + 100
       await waitFor(() => began.length >= Math.min(enough, firings))
+      // Only the last 1,000 missed runs are caught up, so the delays of several failovers must not add up.
+      await waitFor(() => Date.now() - (began.at(-1) as Began).scheduledAt < 200 * everyMs)
       const leader = names.indexOf((began.at(-1) as Began).name)
       // Vary the kill time across the interval between two firings.
       await sleep((kills * 7) % everyMs)
