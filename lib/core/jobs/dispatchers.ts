@@ -68,6 +68,12 @@ export class JobDispatchers implements Decider<'jobs'> {
     this.#counted.set(dispatcher, size)
   }
 
+  measureAssignments(tree: DataTree): { count: number; bytes: number } {
+    const total = { count: 0, bytes: 0 }
+    for (const dispatcher of this.#dispatchers.values()) dispatcher.addAssignments(tree, total)
+    return total
+  }
+
   get isEmpty(): boolean {
     return this.#dispatchers.size === 0
   }

@@ -17,6 +17,12 @@ export interface StateSize {
   readonly disk: number
 }
 
+/** The assignments of the running jobs, and the size of their data. */
+export interface Assignments {
+  count: number
+  bytes: number
+}
+
 export const unlimited: number = Number.MAX_SAFE_INTEGER
 export const noBudget: StateSize = { heap: unlimited, memory: unlimited, disk: unlimited }
 
@@ -29,6 +35,9 @@ const defaultReserveShare = 0.04
 const reserveBytesMin = 2 ** 20
 /** The heap of a job that is too large to be packed. */
 const heapPerChangeMax = 700
+/** What starting a job adds, apart from the data of its assignment: two znodes, and the job is no longer packed. */
+const runningJob: StateSize = { heap: 2000, memory: 3000, disk: 512 }
+const diskReserveShare = 0.02
 
 export const memoryShareOf = (used: StateSize, budget: StateSize): number =>
   Math.max(used.heap / budget.heap, used.memory / budget.memory)
@@ -58,7 +67,7 @@ interface BudgetContext {
   readonly links: ReadonlyMap<MemberId, unknown>
   readonly options: { readonly budget?: (() => StateSize) | undefined }
   readonly configurations: { readonly active: readonly Configuration[] }
-  readonly machine: { readonly lastZxid: Zxid; estimateSize(): StateSize }
+  readonly machine: { readonly lastZxid: Zxid; estimateSize(): StateSize; measureAssignments(): Assignments }
 }
 
 export class Budgets {
@@ -69,9 +78,13 @@ export class Budgets {
   readonly #proposed: { readonly previous: Zxid; readonly bytes: number; readonly heap: number }[] = []
   #proposedBytes = 0
   #proposedHeap = 0
-  /** The end of the log when this member first led, and the least memory that the data has taken since then. */
+  /** The end of the log when this member first led. */
   #firstZxid: Zxid | undefined
-  #leastMemory = unlimited
+  /**
+   * The least size of the data since a budget was used up. The reserve starts there, because the data may be far above
+   * the budget before any work has run: after a burst, after opening a store, or because the budget has shrunk.
+   */
+  #least = noBudget
 
   note({ configurations, links }: BudgetContext, from: MemberId, budget: StateSize): void {
     const smallest = { ...noBudget }
@@ -92,6 +105,7 @@ export class Budgets {
     }
     const pressure = zab.level < featureLevels['0.5.0'] ? undefined : this.#measure(zab)
     if (pressure?.isFull === true) return pressure
+    this.#least = noBudget
     const heap = Math.min(heapPerChangeMax * changes, 2 * bytes)
     this.#proposed.push({ previous: zab.log.last, bytes, heap })
     this.#proposedBytes += bytes
@@ -102,8 +116,6 @@ export class Budgets {
   #measure(zab: BudgetContext): Pressure | undefined {
     const applied = zab.machine.estimateSize()
     this.#firstZxid ??= zab.log.last
-    if (applied.memory < this.#leastMemory && zab.machine.lastZxid >= this.#firstZxid)
-      this.#leastMemory = applied.memory
     const used = {
       heap: applied.heap + this.#proposedHeap,
       memory: applied.memory + this.#proposedHeap + this.#proposedBytes,
@@ -113,6 +125,7 @@ export class Budgets {
     if (Math.max(shareOf(used, own), shareOf(used, this.#smallest)) < backlogShare) return undefined
     const budgetOf = ({ id }: MemberRecord): StateSize =>
       id === zab.self.id ? own : (this.#ofPeers.get(id) ?? noBudget)
+    const lasting = this.#measureLasting(zab, applied, this.#firstZxid)
     let highest = backlogShare
     let reserveUsed = 0
     let budget: string | undefined
@@ -120,7 +133,7 @@ export class Budgets {
       // An absent voter still counts, so that it has room when it returns. An absent observer may never return.
       for (const member of [...voters, ...observers.filter(({ id }) => zab.links.has(id))]) {
         const share = memoryShareOf(used, budgetOf(member))
-        reserveUsed = Math.max(reserveUsed, this.#usedReserveOf(applied, budgetOf(member)))
+        reserveUsed = Math.max(reserveUsed, this.#usedReserveOf(lasting, budgetOf(member)))
         if (share < highest) continue
         highest = share
         budget = `the memoryBudget of member ${member.name} (${describeMemory(used, budgetOf(member))})`
@@ -128,7 +141,8 @@ export class Budgets {
       // A full disk stops its member but not the application, so it is enough that a quorum has room.
       const voter = voters.toSorted((a, b) => budgetOf(b).disk - budgetOf(a).disk)[Math.floor(voters.length / 2)]
       if (voter === undefined) continue
-      reserveUsed = Math.max(reserveUsed, (diskShareOf(applied, budgetOf(voter)) - 1) / reserveShare)
+      const reserveStart = Math.max(budgetOf(voter).disk, this.#least.disk)
+      reserveUsed = Math.max(reserveUsed, (lasting.disk / reserveStart - 1) / diskReserveShare)
       if (diskShareOf(used, budgetOf(voter)) < highest) continue
       highest = diskShareOf(used, budgetOf(voter))
       budget = `the disk space of member ${voter.name} (enough for ${bytesText(budgetOf(voter).disk)} of data, its next checkpoint and the log)`
@@ -139,10 +153,31 @@ export class Budgets {
       : { isFull: highest >= 1, includesShortQueues: highest >= shortQueueShare, budget, reserve }
   }
 
-  /** Returns the used share of the reserve. Data that was opened above an explicit budget has a reserve too. */
+  /**
+   * Returns the size without the cost of running jobs, and updates `#least`. That cost must not use up the reserve,
+   * because the jobs could then never finish and free it.
+   */
+  #measureLasting({ machine }: BudgetContext, applied: StateSize, firstZxid: Zxid): StateSize {
+    const { count, bytes } = machine.measureAssignments()
+    const [memory, disk] = [applied.memory - bytes, applied.disk - bytes]
+    // `runningJob` is an upper estimate, so subtracting it here would start the reserve below the data.
+    if (this.#proposed.length === 0 && machine.lastZxid >= firstZxid)
+      this.#least = {
+        ...noBudget,
+        memory: Math.min(this.#least.memory, memory),
+        disk: Math.min(this.#least.disk, disk),
+      }
+    return {
+      heap: applied.heap - count * runningJob.heap,
+      memory: memory - count * runningJob.memory,
+      disk: disk - count * runningJob.disk,
+    }
+  }
+
+  /** Returns the used share of the memory reserve. That of a default budget is fixed, like the limits of the process. */
   #usedReserveOf(used: StateSize, budget: StateSize): number {
     if (budget.heap !== unlimited) return (memoryShareOf(used, budget) - 1) / defaultReserveShare
-    const excess = used.memory - Math.max(budget.memory, this.#leastMemory)
+    const excess = used.memory - Math.max(budget.memory, this.#least.memory)
     return excess / Math.max(reserveShare * budget.memory, reserveBytesMin)
   }
 }

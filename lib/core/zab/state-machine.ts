@@ -6,7 +6,7 @@ import type { Zxid } from '../../base/zxid.ts'
 import type { HistoryDigest, SnapshotRecord } from '../tree/operation.ts'
 import type { SessionId } from '../tree/session-id.ts'
 import type { Batch, ChangesOf } from './batch.ts'
-import type { StateSize } from './budgets.ts'
+import type { Assignments, StateSize } from './budgets.ts'
 import type { LoggedConfiguration } from './configuration.ts'
 import type { MemberWatermark } from './watermarks.ts'
 
@@ -111,6 +111,8 @@ export interface StateMachine {
    */
   finishEntry(): void
   estimateSize(): StateSize
+  /** Visits every job queue, so call it only under pressure. */
+  measureAssignments(): Assignments
   /** Whether the session owns any ephemeral nodes. */
   holds(session: SessionId): boolean
   /** Returns a point-in-time view of the state, or undefined while another view is open. */

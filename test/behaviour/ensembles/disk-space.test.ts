@@ -69,6 +69,49 @@ describe('a shortage of disk space @slow', () => {
     await ensemble.until(assert.rejects(submit(4), /the disk space of member/))
   })
 
+  const backlogs = [
+    { title: 'at the budget', count: 100, bytes: 20_000, capacity: 50 },
+    { title: 'whose assignments exceed the budget', count: 200, bytes: 8000, capacity: 100 },
+    { title: 'of small jobs that all run at once', count: 150, bytes: 400, capacity: Infinity, free: MiB / 8 },
+    { title: 'whose last job has overshot the budget', count: 3, bytes: 800_000, capacity: 1 },
+    { title: 'after the volume has shrunk', count: 80, bytes: 20_000, capacity: 1, free: 2 * MiB },
+    { title: 'that opens above the budget', count: 80, bytes: 20_000, capacity: 50, free: 2 * MiB, restarts: true },
+  ]
+  for (const { title, count, bytes, capacity, free = 4 * MiB, restarts } of backlogs)
+    it(`drains a backlog ${title}`, async () => {
+      const volumes = [4 * MiB]
+      setFreeBytes(volumes)
+      await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })
+      let [coord] = ensemble.coords
+      for (let job = 0; job < count; job++) await ensemble.until(coord.jobs('mails').submit(new Uint8Array(bytes)))
+      volumes[0] = volumes[1] = free
+      await ensemble.advance(2000)
+      if (restarts === true) {
+        ensemble.crash(coord)
+        coord = await ensemble.restart(coord)
+      }
+      let runs = 0
+      await ensemble.until(coord.jobs('mails').work((_, run) => ++runs && coord.claim(run.id), { capacity }))
+      await ensemble.advance(60_000)
+      assert.equal((await ensemble.until(coord.exists('/claims')))?.numChildren, count)
+      // Only the jobs that are running at the first rejection may run again.
+      assert.ok(runs <= count + Math.min(count, capacity), `${runs} runs`)
+    })
+
+  it('stops handlers that grow without limit at the end of the reserve', async () => {
+    setFreeBytes([4 * MiB])
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })
+    const [coord] = ensemble.coords
+    let written = 0
+    const grow = async (): Promise<void> => {
+      for (; written < 3 * MiB; written += 10_000) await coord.create(`/${written}`, new Uint8Array(10_000))
+    }
+    await ensemble.until(coord.jobs('crawl').submit(new Uint8Array(1)))
+    await ensemble.until(coord.jobs('crawl').work(grow))
+    await ensemble.advance(300_000)
+    assert.ok(written > 2 * MiB && written < 2.06 * MiB, `${written} bytes`)
+  })
+
   it('rejects nothing with memoryBudget: Infinity', async () => {
     setFreeBytes([MiB])
     await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true, memoryBudget: Infinity })

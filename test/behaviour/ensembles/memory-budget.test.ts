@@ -336,6 +336,23 @@ describe('the reserve above the memory budget @slow', () => {
     assert.deepEqual([await queue.size(), await failed.size()], [0, 3])
   })
 
+  it('drains a backlog whose jobs all run at once, without copying them', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const accepted = await fill(ensemble, () => coord.jobs('mails').submit(value))
+    let peak = 0
+    await coord.jobs('mails').work(
+      (job, run) => {
+        peak = Math.max(peak, usedBy(coord))
+        return job === value && coord.claim(run.id)
+      },
+      { capacity: Infinity },
+    )
+    await ensemble.advance(30_000)
+    assert.equal((await coord.exists('/claims'))?.numChildren, accepted)
+    assert.ok(peak < 2.2 * MiB, `${peak} bytes`)
+  })
+
   it('drains a backlog that was stored with a larger budget', async () => {
     await using members = await startMembers([2 * MiB])
     const { until, start, last, world } = members
