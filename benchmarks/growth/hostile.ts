@@ -15,10 +15,13 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 async function answered(client: HandClient, call: object): Promise<CallResult> {
   const id = client.call(call)
-  for (;;) {
+  for (let seen = 0; ; await turn()) {
+    if (client.ended !== undefined) throw new Error(`the member closed the connection: ${client.ended}`)
+    if (client.messages.length === seen) continue
+    seen = client.messages.length
     const result = client.resultOf(id)
     if (result !== undefined) return result
-    await turn()
+    client.acknowledge()
   }
 }
 
