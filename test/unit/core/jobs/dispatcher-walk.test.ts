@@ -522,7 +522,7 @@ describe('the job dispatcher @slow', () => {
     for (let seed = first; seed < first + walks; seed += 1) {
       const walk = new Walk(seed, seed % 2 === 0 ? 4 : 5)
       try {
-        for (let step = 0; step < 250; step += 1) {
+        for (let step = 0; step < 500; step += 1) {
           if (step === 80) walk.level = 5
           walk.step()
         }
