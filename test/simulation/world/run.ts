@@ -117,7 +117,9 @@ async function run(index: number, processes: number): Promise<Results> {
   const first = Number(values.start)
   for (let seed = first + index; seed < first + Number(values.seeds); seed += processes) {
     const plan = plans(seed)
-    const result = await runPlan(plan)
+    const result = await runPlan(plan).catch((cause: unknown) => {
+      throw new Error(`seed ${seed} crashed`, { cause })
+    })
     results.set(seed, 'violation' in result ? undefined : result)
     if (!('violation' in result)) continue
     failures += 1
