@@ -148,7 +148,7 @@ export function progressLooking(zab: Zab, looking: Looking): void {
   }
   if (!zab.isDrained) return
   if (zab.isVoter) elect(zab, looking)
-  else followBestElectable(zab)
+  else followBestElectable(zab, looking)
 }
 
 /** Returns the link to the established leader with the highest epoch, if any. */
@@ -215,9 +215,15 @@ function everyLinkedVoterAnswered(zab: Zab): boolean {
  * Follows the best candidate that claims to be electable. A non-voter cannot verify quorums, so it trusts the
  * notifications.
  */
-function followBestElectable(zab: Zab): void {
+function followBestElectable(zab: Zab, looking: Looking): void {
   const best = candidates(zab).find((candidate) => candidate.electable)
-  if (best?.link !== undefined) becomeFollowing(zab, best.link.peer)
+  if (best?.link === undefined) return
+  // A candidate with a stale configuration may count this member as a voter, and step down because of its newer log.
+  // Every attempt costs both members a disk sync, so pause before the next one.
+  const hasFailed = zab.epochs.acceptedFrom === best.id && zab.epochs.accepted > best.currentEpoch
+  const isAhead = compareCredentials({ ...credentialsOf(zab), id: best.id }, best) > 0
+  if (hasFailed && isAhead && zab.now < looking.settleAt) return
+  becomeFollowing(zab, best.link.peer)
 }
 
 /**

@@ -7,11 +7,53 @@ import type { CoreWorld } from '../core-world.ts'
 import { Prng } from '../prng.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, epochIn, isolate, others, restart, restartAll, serving, submitAt, writeAt } from '../stage.ts'
+import {
+  durable,
+  epochIn,
+  isolate,
+  others,
+  restart,
+  restartAll,
+  serving,
+  submitAt,
+  votersOf,
+  writeAt,
+} from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
 export const election: readonly Scenario[] = [
+  {
+    origin: 'found by the seeded world',
+    title: 'a former voter does not make a candidate with a stale configuration retry at the speed of the network',
+    play: forSeeds(3, (seed) => {
+      const [world, leader, stale, former] = serving(durable(3), { seed })
+      for (const member of world.members) writeAt(world, member)
+      assert.ok(world.runFor(10_000, () => votersOf(stale).length === 3))
+      world.runFor(1000)
+      stale.crash()
+      const add = [stale, former].map(({ name }) => ({ name, role: 'observer' as const }))
+      let code: string | undefined = 'none'
+      leader.ask({ kind: 'change', add, remove: [], seats: 1 }, (outcome) => {
+        code = outcome.code
+      })
+      assert.ok(
+        world.runFor(9000, () => code === undefined),
+        code,
+      )
+      writeAt(world, former)
+      world.runFor(100)
+      const epoch = epochIn(world)
+      leader.crash()
+      stale.start()
+      world.runFor(4000)
+      const attempts = (former.peer?.zab.epochs.accepted ?? 0) - epoch
+      assert.ok(attempts > 0 && attempts <= 1 + 4000 / defaultLimits.timing.electionSettleMs, `${attempts} attempts`)
+      leader.start()
+      assert.ok(world.runFor(20_000, () => world.isServing()))
+      writeAt(world, stale)
+    }),
+  },
   {
     origin: 'ZOOKEEPER-1154, ZOOKEEPER-917',
     title: 'the voter with the longer log wins the election, and its extra entries are kept',
