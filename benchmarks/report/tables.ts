@@ -14,6 +14,8 @@ export interface Figure {
   readonly unit?: string
 }
 
+type Samples = readonly number[]
+
 /** Rounds to three significant digits, because the runs cannot resolve more. */
 export const rounded = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
@@ -29,9 +31,14 @@ export class Tables {
     return format(this.#required(figure, contenders), figure)
   }
 
+  /** Like `text`, with the lowest and highest sample. */
+  textWithRange(figure: Figure, contenders: readonly string[]): string {
+    return formatWithRange(this.#required(figure, contenders), figure)
+  }
+
   /**
    * Renders a table. A contender that cannot run a workload gets a dash. A row without any result is an error, and so
-   * are rows from different commits or machines.
+   * are rows from different commits or machines. Contenders whose samples overlap are shown with their ranges.
    */
   table(columns: Columns, rows: Readonly<Record<string, Figure>>): string {
     const measured = Object.values(rows).flatMap(({ workload }) => this.#report[workload] ?? [])
@@ -39,28 +46,41 @@ export class Tables {
     if (runs.size > 1) throw new Error(`a table mixes the results of ${[...runs].join(' and ')}: measure them together`)
     const lines = Object.entries(rows).map(([label, figure]) => {
       this.#required(figure, Object.values(columns).flat())
-      const values = Object.values(columns).map((contenders) => this.#median(figure, contenders))
-      return [label, ...values.map((value) => (value === undefined ? '–' : format(value, figure)))]
+      const row = Object.values(columns).map((contenders) => this.#samples(figure, contenders))
+      const cells = row.map((samples) => {
+        if (samples === undefined) return '–'
+        const isClose = row.some((other) => other !== undefined && other !== samples && overlap(samples, other))
+        return isClose ? formatWithRange(samples, figure) : format(samples, figure)
+      })
+      return [label, ...cells]
     })
     const headings = Object.keys(columns)
     const all = [['', ...headings], ['---', ...headings.map(() => '--:')], ...lines]
     return all.map((cells) => `| ${cells.join(' | ')} |`).join('\n')
   }
 
-  #required(figure: Figure, contenders: readonly string[]): number {
-    const value = this.#median(figure, contenders)
-    if (value !== undefined) return value
+  #required(figure: Figure, contenders: readonly string[]): Samples {
+    const samples = this.#samples(figure, contenders)
+    if (samples !== undefined) return samples
     throw new Error(`the report has no result for ${JSON.stringify(figure)} and ${contenders.join(' or ')}`)
   }
 
-  #median({ workload, setting = '', figure }: Figure, contenders: readonly string[]): number | undefined {
+  #samples({ workload, setting = '', figure }: Figure, contenders: readonly string[]): Samples | undefined {
     const rows = this.#report[workload]?.rows.filter((row) => row.setting.includes(setting)) ?? []
     for (const contender of contenders) {
       const values = rows.find((row) => row.contender === contender && figure in row.figures)?.figures[figure]
-      if (values !== undefined) return median(values)
+      if (values !== undefined) return values
     }
     return undefined
   }
 }
 
-const format = (value: number, { unit }: Figure): string => (unit ? `${rounded(value)} ${unit}` : rounded(value))
+const overlap = (a: Samples, b: Samples): boolean =>
+  Math.min(...a) <= Math.max(...b) && Math.min(...b) <= Math.max(...a)
+
+const format = (samples: Samples, { unit }: Figure): string => `${rounded(median(samples))}${unit ? ` ${unit}` : ''}`
+
+function formatWithRange(samples: Samples, figure: Figure): string {
+  const [lowest, highest] = [rounded(Math.min(...samples)), rounded(Math.max(...samples))]
+  return lowest === highest ? format(samples, figure) : `${format(samples, figure)} (${lowest} to ${highest})`
+}
