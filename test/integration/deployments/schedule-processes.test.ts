@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { missedMax } from '../../../lib/recipes/schedules/schedule-reports.ts'
 import { built } from '../../support/bundle.ts'
 import { Children, kill } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -47,6 +46,8 @@ describe('a schedule shared by three processes', () => {
     while (began.length < firings) {
       const enough = began.length + 100
       await waitFor(() => began.length >= Math.min(enough, firings))
+      // Only the last 1,000 missed runs are caught up, so the delays of several failovers must not add up.
+      await waitFor(() => Date.now() - (began.at(-1) as Began).scheduledAt < 200 * everyMs)
       const leader = names.indexOf((began.at(-1) as Began).name)
       // Vary the kill time across the interval between two firings.
       await sleep((kills * 7) % everyMs)
@@ -61,16 +62,12 @@ describe('a schedule shared by three processes', () => {
     const times = began.map(({ scheduledAt }) => scheduledAt).sort((one, other) => one - other)
     assert.equal(new Set(times).size, times.length, 'a firing began twice')
     const byToken = [...began].sort((one, other) => (BigInt(one.token) < BigInt(other.token) ? -1 : 1))
-    let expired = 0
-    for (const [index, { scheduledAt, lateMs }] of byToken.entries()) {
+    for (const [index, { scheduledAt }] of byToken.entries()) {
       const last = byToken[index - 1]
       assert.ok(last === undefined || last.scheduledAt < scheduledAt, 'a later token for an earlier firing')
-      // A starved machine can fall further behind than a schedule catches up.
-      if (last !== undefined && lateMs >= (missedMax - 1) * everyMs)
-        expired += (scheduledAt - last.scheduledAt) / everyMs - 1
     }
-    // Every other missed firing is caught up, unless its leader died between recording the firing and starting the job.
-    const wanted = ((times.at(-1) as number) - (times[0] as number)) / everyMs + 1 - expired
+    // Every missed firing is caught up, unless its leader died between recording the firing and starting the job.
+    const wanted = ((times.at(-1) as number) - (times[0] as number)) / everyMs + 1
     assert.ok(
       wanted - times.length <= kills,
       `${wanted - times.length} of ${wanted} were left out, with ${kills} kills`,

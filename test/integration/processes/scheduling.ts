@@ -12,7 +12,6 @@ export interface Scheduling {
 export interface Began {
   readonly name: string
   readonly scheduledAt: number
-  readonly lateMs: number
   readonly token: string
 }
 
@@ -28,14 +27,7 @@ process.once('message', (task: Scheduling) => {
 async function begin({ name, port, peers, everyMs, sessionTimeoutMs }: Scheduling): Promise<void> {
   const coord = await joinEnsemble({ name, listen: { port }, peers, sessionTimeoutMs })
   const job = ({ scheduledAt, token }: { scheduledAt: Date; token: bigint }): void =>
-    tell({
-      began: {
-        name,
-        scheduledAt: scheduledAt.getTime(),
-        lateMs: Date.now() - scheduledAt.getTime(),
-        token: `${token}`,
-      } satisfies Began,
-    })
+    tell({ began: { name, scheduledAt: scheduledAt.getTime(), token: `${token}` } satisfies Began })
   coord.schedule('job', { everyMs }, job, { missed: 'all' })
   tell({ joined: name })
 }
