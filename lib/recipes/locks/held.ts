@@ -101,10 +101,15 @@ export class Held {
     try {
       await untilAborted(this.#firstRead, signal)
     } catch (error) {
-      this.end()
+      this.abandon()
       throw error
     }
     return this.held
+  }
+
+  /** @internal Gives up a handle that the application has not received. */
+  protected abandon(): void {
+    this.end()
   }
 
   /** Aborts when the lock is lost or released. The abort reason is a `CoordError` with the code `COORD_LOCK_LOST`. */
@@ -310,6 +315,11 @@ export class Lock extends Held implements AsyncDisposable {
   override leave(): void {
     this.#isLeaving = this.#work !== undefined
     super.leave()
+  }
+
+  /** @internal Deletes the node at once, so that the session's next call does not find it holding the lock. */
+  protected override abandon(): void {
+    void this.release()
   }
 
   /** @internal */

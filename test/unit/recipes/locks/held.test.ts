@@ -2,6 +2,17 @@ import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 describe('a held lock', () => {
+  it('is free for the next call once its confirmation was aborted, even in a busy turn', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const locks = await ensemble.until(Promise.all(Array.from({ length: 100 }, (_, index) => coord.lock(`/l${index}`))))
+    const nodes = locks.map(async (lock) => {
+      await assert.rejects(lock.confirm(AbortSignal.abort()), { name: 'AbortError' })
+      return coord.exists(lock.path)
+    })
+    assert.equal((await ensemble.until(Promise.all(nodes))).filter(Boolean).length, 0)
+  })
+
   for (const how of ['closes', 'is lost']) {
     it(`aborts its signal before another process acquires the lock when the session ${how}, despite a reply backlog @slow`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3 })
