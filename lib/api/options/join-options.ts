@@ -160,6 +160,8 @@ export interface JoinOptions<E extends ValueEncoding = ValueEncoding> {
    * called each time the member starts, in the process and thread in which the member runs. With `share`, that is the
    * process that currently hosts the member. With `thread`, it is the worker thread, so the `thread` module must export
    * the callback. The servers close when the `coord` passed to the callback closes.
+   *
+   * It can run before there is a quorum and be repeated if it fails, so close your own HTTP servers before it throws.
    */
   readonly serve?: ((coord: ServingCoord) => unknown) | undefined
   /**
