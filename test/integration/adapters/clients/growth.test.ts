@@ -18,7 +18,6 @@ describe('three members that replace a single process', () => {
       const port = (index: number): number => ports[index] as number
       const peers = [0, 1, 2].map((index) => `ws://127.0.0.1:${port(index)}`)
       await using old = await joinEnsemble()
-      old.on('error', () => {})
       const server = await serveClients(old, { port: port(3) })
       const lock = await old.lock('/x')
       await server.close()
