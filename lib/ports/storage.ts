@@ -118,4 +118,6 @@ export interface StorageSpace {
   readonly logReserveBytes: number
   /** Whether the store compresses its files. */
   readonly compresses?: boolean
+  /** Whether the store has removed all of its obsolete files, so that `freeBytes` will not grow. */
+  readonly isSettled?: boolean
 }

@@ -40,6 +40,8 @@ export class DiskBudget {
   /** The size of the checkpoint and the log before compression: now, and when the next measurement is due. */
   #storedBytes = 0
   #measureAtBytes = 0
+  /** A checkpoint takes and frees space, so it outdates the measured free space until it has ended. */
+  #checkpoint: 'staged' | 'ended' | 'measuring' | 'measured' = 'ended'
   #isLow = false
   #timer: Timer | undefined
 
@@ -53,7 +55,9 @@ export class DiskBudget {
   async measure(storedBytes: number): Promise<void> {
     this.#isMeasuring = true
     this.#storedBytes = storedBytes
+    if (this.#checkpoint === 'ended') this.#checkpoint = 'measuring'
     const space = await this.#measureSpace?.().catch(() => undefined)
+    if (this.#checkpoint === 'measuring') this.#checkpoint = 'measured'
     this.#space = space?.compresses === true ? uncompressed(space, Math.min(storedBytes, this.#storedBytes)) : space
     // New data may compress worse.
     this.#measureAtBytes = space?.compresses === true ? storedBytes + space.freeBytes / 32 : unlimited
@@ -72,11 +76,17 @@ export class DiskBudget {
     if (storedBytes > this.#measureAtBytes || this.#clock.now() >= this.#measureAt) void this.measure(storedBytes)
   }
 
+  noteCheckpoint(phase: 'staged' | 'ended'): void {
+    this.#checkpoint = phase
+  }
+
   /** Whether the next checkpoint fits. Files that the store is still removing count as free. */
   fits({ previous, log, next }: StoreSizes): boolean {
-    return (
-      next <= (this.#space?.freeBytes ?? unlimited) || previous + log + next + this.#logReserve / 2 <= this.#capacity
-    )
+    const { freeBytes = unlimited, isSettled = false } = this.#space ?? {}
+    // Prefer the free space to the estimate: once other files have grown, the log's own files can exceed its reserve.
+    if (isSettled && this.#checkpoint === 'measured')
+      return next + Math.min(this.#logReserve / 6, freeBytes / 2) <= freeBytes
+    return next <= freeBytes || previous + log + next + this.#logReserve / 2 <= this.#capacity
   }
 
   /** Whether the log is so long that a checkpoint must start now. */

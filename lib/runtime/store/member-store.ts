@@ -107,6 +107,7 @@ export class MemberStore {
       const again = isAgain ? storage.readBack?.(recovery.take) : undefined
       const stored = checkStored(await (again ?? storage.open(recovery.take)))
       this.#hasHeldData ||= !isEmpty(stored)
+      this.disk.noteCheckpoint('ended')
       if (storage.measureSpace !== undefined)
         await this.disk.measure(stored.records.reduce((sum, { bytes }) => sum + bytes.length, recovery.checkpointBytes))
       return { stored, damage: undefined, recovery }
@@ -277,10 +278,12 @@ export class MemberStore {
     const { storage, clock, metrics } = this.#options
     const since = clock.now()
     const storedBytes = this.committer.checkpointBytes + this.#logBytes
+    if (change.stage !== undefined) this.disk.noteCheckpoint('staged')
     try {
       await storage.commit(change)
       this.#hasHeldData = true
       if (change.checkpoint === undefined) return this.disk.refresh(storedBytes)
+      this.disk.noteCheckpoint('ended')
       this.#failedCheckpoints = 0
       this.#hasWarnedOfCheckpoint = false
     } catch (error) {

@@ -10,6 +10,7 @@ const cases = [
     { kind, program: 'fill', title: 'rejects a backlog in time, and drains it after a restart' },
     { kind, program: 'share', title: 'resumes when another program frees the space that it took' },
   ]),
+  { kind: 'FileStorage', program: 'crowd', title: 'drains a backlog while other files leave no room for a checkpoint' },
   { kind: 'LevelDB', program: 'compress', title: 'accepts data that fits only compressed' },
 ]
 
