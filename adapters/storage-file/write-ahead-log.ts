@@ -138,10 +138,12 @@ export class WriteAheadLog {
   /** Queues a background task and ignores its errors. */
   later(job: () => Promise<void>): void {
     this.#pendingTasks += 1
-    const done = (): void => {
-      this.#pendingTasks -= 1
-    }
-    this.#background = this.#background.then(job).then(done, done)
+    this.#background = this.#background
+      .then(job)
+      .catch(() => {})
+      .finally(() => {
+        this.#pendingTasks -= 1
+      })
   }
 
   get hasObsoleteFiles(): boolean {
