@@ -90,7 +90,8 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
       for (const one of started) await one.prepare(keys, 1024)
       for (const [name, [where, given, costOf = cpuTimeOf]] of chosen) {
         if (where !== durability) continue
-        for (const one of started) await one.run(given, warmUp)
+        // Warm up in turns too. Otherwise, the build that waits for the other's warm-up stays about 25 % slower.
+        for (let left = warmUp; left > 0; left -= 1) for (const one of started) await one.run(given, Math.min(1, left))
         const found: Pair[] = []
         for (let window = 0; window < windows; window += 1) {
           const first = window % 2 === 0 ? now : before
