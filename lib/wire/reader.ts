@@ -20,6 +20,8 @@ export function malformed(problem: string): never {
 
 export class Reader {
   readonly #bytes: Buffer
+  /** Cached, because the getter is a native call. */
+  #buffer: ArrayBufferLike | undefined
   #at = 0
 
   constructor(bytes: Uint8Array) {
@@ -114,8 +116,8 @@ export class Reader {
   bytes(lengthMax: number): Uint8Array {
     const length = this.#length(major.bytes, lengthMax)
     const at = this.#take(length)
-    const { buffer, byteOffset } = this.#bytes
-    return new Uint8Array(buffer, byteOffset + at, length)
+    this.#buffer ??= this.#bytes.buffer
+    return new Uint8Array(this.#buffer, this.#bytes.byteOffset + at, length)
   }
 
   /** Reads a byte string as a Latin-1 string. */

@@ -134,9 +134,13 @@ export interface Struct<T extends object> extends Schema<T> {
  *
  * `make` is an optional specialized decoder for structs that are frequent variants of a union. It builds the whole
  * object, including the discriminant, twice as fast as the generic decoder. Its `count` argument is the number of
- * encoded fields.
+ * encoded fields. `writeUsual` is the encoder's counterpart. It returns false to leave a value to the generic encoder.
  */
-export function struct<T extends object>(fields: Fields<T>, make?: (reader: Reader, count: number) => T): Struct<T> {
+export function struct<T extends object>(
+  fields: Fields<T>,
+  make?: (reader: Reader, count: number) => T,
+  writeUsual?: (writer: Writer, value: T) => boolean,
+): Struct<T> {
   const keys = Object.keys(fields) as (keyof T)[]
   const schemas = Object.values(fields) as Schema<unknown>[]
   const countMin = schemas.findLastIndex(({ isOptional }) => isOptional !== true) + 1
@@ -157,6 +161,7 @@ export function struct<T extends object>(fields: Fields<T>, make?: (reader: Read
   }
   return {
     write: (writer, value) => {
+      if (writeUsual?.(writer, value) === true) return
       let { length } = keys
       while (length > 0 && value[keys[length - 1] as keyof T] === undefined) length -= 1
       writer.array(length)
