@@ -4,6 +4,7 @@ import type { Sample } from '../contenders/contender.ts'
 import type { NodeProcess } from '../contenders/node-load.ts'
 import { cpuNanoseconds } from '../processes.ts'
 import type { Sampling } from '../workload.ts'
+import { warmUpInTurn } from '../workloads/in-turn.ts'
 import { outstanding, withMembers } from '../workloads/steps.ts'
 import type { Pair } from './difference.ts'
 
@@ -30,7 +31,7 @@ export function compareJobs(
       build: pathToFileURL(build).href.replace(/\/$/, ''),
     })
   const compare = async (members: Pair<NodeProcess>): Promise<Pair[]> => {
-    for (const member of members) await costOf(member, warmUpSeconds)
+    await warmUpInTurn(members, warmUpSeconds, costOf)
     const pairs: Pair[] = []
     for (let window = 0; window < windows; window += 1) {
       const costs: [number, number] = [0, 0]

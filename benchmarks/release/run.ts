@@ -15,6 +15,7 @@ import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { keys } from '../fleets.ts'
 import { cpuNanoseconds } from '../processes.ts'
 import { median } from '../statistics.ts'
+import { warmUpInTurn } from '../workloads/in-turn.ts'
 import { type Difference, differenceOf, type Pair } from './difference.ts'
 import { compareJobs, jobLoads } from './jobs.ts'
 import { compareImport, compareLightLoad, lightOperations } from './light.ts'
@@ -90,8 +91,7 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
       for (const one of started) await one.prepare(keys, 1024)
       for (const [name, [where, given, costOf = cpuTimeOf]] of chosen) {
         if (where !== durability) continue
-        // Warm up in turns too. Otherwise, the build that waits for the other's warm-up stays about 25 % slower.
-        for (let left = warmUp; left > 0; left -= 1) for (const one of started) await one.run(given, Math.min(1, left))
+        await warmUpInTurn(started, warmUp, (one, turnSeconds) => one.run(given, turnSeconds))
         const found: Pair[] = []
         for (let window = 0; window < windows; window += 1) {
           const first = window % 2 === 0 ? now : before

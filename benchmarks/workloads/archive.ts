@@ -9,7 +9,7 @@ import { until, watched } from '../processes.ts'
 import { ratios } from '../statistics.ts'
 import { transposed } from '../windows.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
-import { inTurn, type Performer } from './in-turn.ts'
+import { inTurn, type Performer, warmUpInTurn } from './in-turn.ts'
 
 const program = new URL('../contenders/archive-load.mjs', import.meta.url)
 /** The record of a closed ensemble, which lets the first replica start without waiting. */
@@ -50,6 +50,7 @@ export class Replicas implements AsyncDisposable {
 async function measureWrites(server: PostgresServer, settings: Settings): Promise<readonly Row[]> {
   await using all = new Replicas(server)
   const performers: Performer[] = []
+  const writers: ((seconds: number) => Promise<Sample>)[] = []
   for (const hasArchive of [false, true]) {
     const name = hasArchive ? 'with the archive' : 'without the archive'
     settings.progress(`archive: starting three replicas ${name}`)
@@ -63,9 +64,10 @@ async function measureWrites(server: PostgresServer, settings: Settings): Promis
       const load = { outstanding: outstandingPerReplica, seconds, hasArchive }
       return merged(await Promise.all(replicas.map((replica) => replica.ask<Sample>('write', load))))
     }
-    await write(settings.warmUpSeconds)
+    writers.push(write)
     performers.push({ name, pids: replicas.map(({ pid }) => pid), perform: () => write(settings.seconds) })
   }
+  await warmUpInTurn(writers, settings.warmUpSeconds, (write, seconds) => write(seconds))
   const [plain, archived] = (await inTurn('writes of 100 bytes, three replicas', performers, settings)) as [Row, Row]
   const rateOf = ({ figures }: Row): readonly number[] => figures['ops per CPU-s'] ?? []
   const added = ratios(rateOf(plain), rateOf(archived)).map((ratio) => 100 * (ratio - 1))

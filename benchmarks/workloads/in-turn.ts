@@ -41,3 +41,12 @@ function figuresOf({ count, seconds, latenciesMs }: Sample, cpu: number): Record
     ...(latenciesMs.length > 0 ? { 'p50 ms': median(latenciesMs), 'p99 ms': quantile(latenciesMs, 0.99) } : {}),
   }
 }
+
+/** Alternates every second, because the order of whole warm-ups changes the ratio of two builds by about 25 %. */
+export async function warmUpInTurn<T>(
+  systems: readonly T[],
+  seconds: number,
+  run: (system: T, seconds: number) => Promise<unknown>,
+): Promise<void> {
+  for (let left = seconds; left > 0; left -= 1) for (const system of systems) await run(system, Math.min(1, left))
+}

@@ -3,10 +3,12 @@
  * processes. Each system has three application processes. One of them issues the operations, all three subscribe to
  * the topic, and another one runs the jobs. CPU time includes the Redis server.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeProcess } from '../contenders/node-load.ts'
 import { cpuNanoseconds, removeFolder, scratchFolder, until } from '../processes.ts'
 import type { Row, Sampling, Settings, Workload } from '../workload.ts'
+import { warmUpInTurn } from './in-turn.ts'
 import { type Fleet, type FleetKind, installRivals, onRedis, shared, syncEveryWrite, threeMembers } from './redis.ts'
 
 export type LightOperation = 'idle' | 'set' | 'lock' | 'topic' | 'job'
@@ -76,8 +78,7 @@ export async function measureLightLoad(
       for (const load of loads) await load.startConsumers(operation)
       // The systems take turns, because one that sits idle through another's whole warm-up is then more expensive. The
       // turns add up, so an idle system is measured only after V8's garbage collections that follow a start.
-      for (let left = warmUpSeconds; left > 0; left -= 1)
-        for (const load of loads) await load.warmUp(operation, Math.min(1, left))
+      await warmUpInTurn(loads, warmUpSeconds, (load, turnSeconds) => load.warmUp(operation, turnSeconds))
       const costs = new Map(loads.map((load): [LightLoad, number[]] => [load, []]))
       for (let window = 0; window < windows; window += 1)
         for (const load of window % 2 === 0 ? loads : loads.toReversed())
