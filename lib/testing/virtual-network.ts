@@ -168,7 +168,7 @@ export class VirtualNetwork {
 
   #listen(address: string, listening: Listening): Listener {
     if (this.#listening.has(address)) throw new CoordError('COORD_ADDRESS_IN_USE', `${address} is taken`)
-    this.#listening.set(address, listening)
+    if (!listening.process.isDead) this.#listening.set(address, listening)
     return { address, close: async () => this.#unlisten(listening.process, address) }
   }
 

@@ -172,3 +172,13 @@ describe('the simulated network', () => {
     assert.deepEqual(fixture.misdeeds, ['intruded'])
   })
 })
+
+describe('a virtual process that is killed while it starts to listen', () => {
+  it('leaves its address free', async () => {
+    const { network, a, b } = new Fixture()
+    const transport = network.transport(a, 'shared')
+    a.kill()
+    await transport.listen(() => {}, limits)
+    await assert.doesNotReject(network.transport(b, 'shared').listen(() => {}, limits))
+  })
+})
