@@ -53,12 +53,15 @@ describe('locks, semaphores and leader elections under random node deletions', (
         // The node may already be gone.
         const remove = (path: string): Promise<unknown> => coord.delete(path, { recursive: true }).catch(() => {})
         const fault = random.between(0, 9)
-        if (fault < 4) void remove(handle?.held.path ?? folder)
-        else if (fault < 7) void remove(folder)
+        let removal: Promise<unknown> | undefined
+        if (fault < 4) removal = remove(handle?.held.path ?? folder)
+        else if (fault < 7) removal = remove(folder)
         else if (fault < 9) ensemble.partition([coord], others)
         else ensemble.expireSession(coord)
         await ensemble.advance(random.between(1, 2000))
         ensemble.heal()
+        // The other members' syncs do not wait for a deletion that is still in flight.
+        if (removal !== undefined) await ensemble.until(removal)
         // Retry once, because the call fails if its session expires meanwhile.
         await ensemble.until(Promise.all(coords.map((one) => one.sync().catch(() => one.sync()))))
         // The replicas are equal now, but a watch event may still be queued behind earlier replies.
