@@ -9,6 +9,7 @@ import { until } from '../../support/until.ts'
 import type { Began, Scheduling } from '../processes/scheduling.ts'
 
 const script = await built('test/integration/processes/scheduling.ts')
+const limitedClock = new URL('../processes/limited-wall-clock.mjs', import.meta.url).href
 const firings = Number(process.env['FIRINGS'] ?? 1000)
 const everyMs = 25
 const names = ['scheduler-0', 'scheduler-1', 'scheduler-2']
@@ -21,16 +22,23 @@ describe('a schedule shared by three processes', () => {
     const failures: string[] = []
     const joined = new Set<string>()
     await using all = new Children()
+    let wallMsMax: number | undefined
+    const onBegan = (run: Began): void => {
+      began.push(run)
+      // Only the last 1,000 missed runs are caught up, so on a slow machine the clock waits for the schedule.
+      wallMsMax = Math.max(wallMsMax ?? 0, run.scheduledAt + 500 * everyMs)
+      for (const child of children) child.send({ wallMsMax }, () => {})
+    }
     const start = (index: number): ChildProcess => {
       const name = names[index] as string
-      const child = all.add(fork(script, { execArgv: [] }))
+      const child = all.add(fork(script, { execArgv: ['--import', limitedClock] }))
       child.on('message', (message: { began?: Began; failed?: string; joined?: string }) => {
-        if (message.began !== undefined) began.push(message.began)
+        if (message.began !== undefined) onBegan(message.began)
         if (message.failed !== undefined) failures.push(message.failed)
         if (message.joined !== undefined) joined.add(message.joined)
       })
       const port = ports[index] as number
-      child.send({ name, port, peers, everyMs, sessionTimeoutMs: 1000 } satisfies Scheduling)
+      child.send({ name, port, peers, everyMs, wallMsMax, sessionTimeoutMs: 1000 } satisfies Scheduling)
       return child
     }
     const children = names.map((_, index) => start(index))
@@ -46,8 +54,6 @@ describe('a schedule shared by three processes', () => {
     while (began.length < firings) {
       const enough = began.length + 100
       await waitFor(() => began.length >= Math.min(enough, firings))
-      // Only the last 1,000 missed runs are caught up, so the delays of several failovers must not add up.
-      await waitFor(() => Date.now() - (began.at(-1) as Began).scheduledAt < 200 * everyMs)
       const leader = names.indexOf((began.at(-1) as Began).name)
       // Vary the kill time across the interval between two firings.
       await sleep((kills * 7) % everyMs)

@@ -5,6 +5,7 @@ export interface Scheduling {
   readonly name: string
   readonly port: number
   readonly peers: string[]
+  readonly wallMsMax: number | undefined
   readonly everyMs: number
   readonly sessionTimeoutMs: number
 }
@@ -20,6 +21,9 @@ const tell = (message: object): void => {
 }
 
 process.on('disconnect', () => process.exit())
+process.on('message', ({ wallMsMax }: Pick<Scheduling, 'wallMsMax'>) => {
+  if (wallMsMax !== undefined) process.env['WALL_MS_MAX'] = `${wallMsMax}`
+})
 process.once('message', (task: Scheduling) => {
   void begin(task).catch((error: unknown) => tell({ failed: `${task.name}: ${String(error)}` }))
 })
