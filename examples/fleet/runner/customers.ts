@@ -3,6 +3,7 @@
  * An order without a response is retried at the next process with the same id.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { request } from './request.ts'
 
 export class Customers {
   readonly acknowledged: Set<string> = new Set()
@@ -41,12 +42,11 @@ export class Customers {
   /** Sends one request. Resolves to its HTTP status, or to 503 if the connection fails first. */
   async post(url: string, id: string, items: number): Promise<number> {
     try {
-      const response = await fetch(`${url}/orders`, {
+      const response = await request(`${url}/orders`, {
         method: 'POST',
         body: JSON.stringify({ id, items }),
-        signal: AbortSignal.any([this.#signal, AbortSignal.timeout(5_000)]),
+        signal: this.#signal,
       })
-      await response.arrayBuffer()
       return response.status
     } catch {
       this.#signal.throwIfAborted()

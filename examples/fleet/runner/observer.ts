@@ -1,6 +1,7 @@
 /** Polls the fleet over HTTP until a condition holds or a deadline passes. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FleetProcess } from './fleet.ts'
+import { request } from './request.ts'
 
 /** The response of `GET /status`. */
 export interface Status {
@@ -32,13 +33,12 @@ export class Observer {
   }
 
   async send<T>(process: FleetProcess, method: string, path: string, body?: unknown): Promise<T> {
-    const response = await fetch(process.url + path, {
+    const { ok, status, text } = await request(process.url + path, {
       method,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-      signal: AbortSignal.any([this.#signal, AbortSignal.timeout(5_000)]),
+      signal: this.#signal,
     })
-    const text = await response.text()
-    if (!response.ok) throw new Error(`${method} ${path} at ${process.name} answers ${response.status}: ${text.trim()}`)
+    if (!ok) throw new Error(`${method} ${path} at ${process.name} answers ${status}: ${text.trim()}`)
     return JSON.parse(text) as T
   }
 
