@@ -13,13 +13,15 @@ const quietMs = 3_600_000
 export class SkipReports {
   readonly #path: string
   readonly #clock: Clock
+  readonly #outcome: 'skipped' | 'delayed'
   #count = 0
   #isCounted = true
   #lastAt = -Infinity
 
-  constructor(path: string, clock: Clock) {
+  constructor(path: string, clock: Clock, outcome: 'skipped' | 'delayed') {
     this.#path = path
     this.#clock = clock
+    this.#outcome = outcome
   }
 
   report(times: readonly number[], reason: string): void {
@@ -37,7 +39,7 @@ export class SkipReports {
     this.#isCounted = true
     warnOf(
       'COORD_WARN_SCHEDULE_SKIPPED',
-      `the schedule at ${this.#path} skipped ${subject} at ${new Date(last).toISOString()}`,
+      `the schedule at ${this.#path} ${this.#outcome} ${subject} at ${new Date(last).toISOString()}`,
       reason,
     )
   }

@@ -1,7 +1,23 @@
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
+import { warningsDuring } from '../../../support/uncaught.ts'
 
 describe('a schedule that catches up on missed runs', () => {
+  it('warns that a long run delays the next ones, and skips none', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    let finish = () => {}
+    const finished = new Promise<void>((resolve) => (finish = resolve))
+    let runs = 0
+    const warnings = await warningsDuring(async () => {
+      ensemble.coords[0].schedule('tick', { everyMs: 1000 }, () => finished.then(() => void runs++), { missed: 'all' })
+      await ensemble.advance(10_000)
+      finish()
+      await ensemble.advance(1000)
+    })
+    assert.ok(runs >= 10, `${runs} runs`)
+    assert.match(warnings.join('\n'), /tick delayed /)
+  })
+
   it('yields a constant number of times per run @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [coord] = ensemble.coords
