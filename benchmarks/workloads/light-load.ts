@@ -76,8 +76,7 @@ export async function measureLightLoad(
       loads.push(await LightLoad.of(await kind(folders[index] as string, program)))
     for (const operation of operations) {
       for (const load of loads) await load.startConsumers(operation)
-      // The systems take turns, because one that sits idle through another's whole warm-up is then more expensive. The
-      // turns add up, so an idle system is measured only after V8's garbage collections that follow a start.
+      // The turns add up, so an idle system is measured only after V8's garbage collections that follow a start.
       await warmUpInTurn(loads, warmUpSeconds, (load, turnSeconds) => load.warmUp(operation, turnSeconds))
       const costs = new Map(loads.map((load): [LightLoad, number[]] => [load, []]))
       for (let window = 0; window < windows; window += 1)
