@@ -12,6 +12,8 @@ const measureIntervalMs = 1000
 /** Smaller changes of the budget are not announced to the other members. */
 const changeShareMin = 0.005
 const warningShare = 0.75
+/** The share of the log's reserve that stays free for the writes during a checkpoint. */
+const logGrowthShare = 1 / 6
 const sampleBytesMin = 2 ** 20
 
 /** The bytes of the previous checkpoint, of the log since then, and of the next checkpoint. */
@@ -40,7 +42,10 @@ export class DiskBudget {
   /** The size of the checkpoint and the log before compression: now, and when the next measurement is due. */
   #storedBytes = 0
   #measureAtBytes = 0
-  /** A checkpoint takes and frees space, so it outdates the measured free space until it has ended. */
+  /**
+   * A checkpoint takes and frees space, so it outdates the measured free space until it has ended. An abandoned one
+   * stays `'staged'`, because only the next checkpoint frees its chunks.
+   */
   #checkpoint: 'staged' | 'ended' | 'measuring' | 'measured' = 'ended'
   #isLow = false
   #timer: Timer | undefined
@@ -85,7 +90,7 @@ export class DiskBudget {
     const { freeBytes = unlimited, isSettled = false } = this.#space ?? {}
     // Prefer the free space to the estimate: once other files have grown, the log's own files can exceed its reserve.
     if (isSettled && this.#checkpoint === 'measured')
-      return next + Math.min(this.#logReserve / 6, freeBytes / 2) <= freeBytes
+      return next + Math.min(logGrowthShare * this.#logReserve, freeBytes / 2) <= freeBytes
     return next <= freeBytes || previous + log + next + this.#logReserve / 2 <= this.#capacity
   }
 
