@@ -50,7 +50,8 @@ const systems = {
     await storeClient.ping()
     const queueOf = oncePerName((name) => new Queue(name, { connection }))
     const eventsOf = oncePerName(async (name) => {
-      const events = new QueueEvents(name, { connection })
+      // By default, the first read skips all earlier events, and `waitUntilReady` does not wait for that read.
+      const events = new QueueEvents(name, { connection, lastEventId: '0' })
       // Each waiting job adds listeners to the queue and to its events.
       for (const emitter of [events, queueOf(name)]) emitter.setMaxListeners(0)
       await events.waitUntilReady()
