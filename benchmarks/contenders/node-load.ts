@@ -13,6 +13,9 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
+/** The time that a command may take in addition to its `seconds`. */
+const answerTimeoutSeconds = 600
+
 export class NodeProcess {
   readonly child: ChildProcess
   readonly #waiting = new Map<number, Waiting>()
@@ -43,13 +46,17 @@ export class NodeProcess {
     return this.child.pid as number
   }
 
+  /** Runs a command in the process. Rejects if the command hangs, so that the benchmark fails instead of waiting. */
   ask<T>(command: string, message: object = {}): Promise<T> {
     this.#lastId += 1
     const id = this.#lastId
+    const limit = answerTimeoutSeconds + ('seconds' in message ? Number(message.seconds) : 0)
+    let timer: NodeJS.Timeout | undefined
     return new Promise<T>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error(`${command}: no answer within ${limit} s`)), limit * 1000)
       this.#waiting.set(id, { resolve: resolve as (result: unknown) => void, reject })
       this.child.send({ id, command, ...message })
-    })
+    }).finally(() => clearTimeout(timer))
   }
 
   /** Kills the process without warning, to simulate a crash. */
