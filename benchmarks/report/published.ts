@@ -13,8 +13,8 @@ const once = { runs: 1 }
 
 /** The workloads in the order in which they run, each with its deviations from {@link publishedSampling}. */
 export const publishedWorkloads: Readonly<Record<string, Partial<Sampling>>> = {
-  durable: {},
-  single: { windows: 5 },
+  durable: { starts: 3 },
+  single: { windows: 5, starts: 3 },
   read: { seconds: 1 },
   linearizable: { seconds: 1 },
   mixed: { seconds: 1.5 },
