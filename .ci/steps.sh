@@ -24,14 +24,16 @@ steps_of() {
       first npx tsx scripts/check-commits.ts
       first npm test
       simulated npm run test:slow -- --jobs 1
-      simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/
+      simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
+        --skip simulation/core/ --skip simulation/world/
+      simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run world -- --start 1 --seeds 8
-      simulated npm run world -- --start 1 --scenario bursts --seeds 1
-      simulated npm run sim -- --start 1 --seeds 20
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
-      # The skipped files need openssl.
+      simulated npm run sim -- --start 1 --seeds 20
+      simulated npm run world -- --start 1 --scenario bursts --seeds 1
+      # The first two skipped files need openssl. The group `integration` runs everything that is skipped here.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
-        --skip container-networks --skip certificate-checks
+        --skip container-networks --skip certificate-checks --skip adapters/zookeeper/ --skip adapters/cli/
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
         stores-of-releases /upgrade.test
       real_time npm run test:package -- first-steps doc-examples

@@ -121,7 +121,8 @@ describe('a rolling upgrade from the previous release under load', () => {
     await assertNoWriteIsLost(coord as Coord, all)
   })
 
-  for (const hasArchive of [false, true])
+  // Replicas with an archive also use the lease, so the gate runs only that variant.
+  for (const hasArchive of process.env['CI_FULL'] ? [false, true] : [true])
     it(`keeps the ensemble, its writes and its locks when replicas with ${hasArchive ? 'an archive' : 'a bootstrap lease'} are replaced`, async () => {
       await using world = new World()
       const archive = world.folder()
