@@ -28,7 +28,7 @@ function findRetired(text: string): string[] {
   })
 }
 
-describe('retired terminology check', () => {
+describe('retired terminology check @slow', () => {
   for (const folder of ['lib', 'adapters'])
     it(`finds no retired terms in ${folder}`, () => {
       const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>

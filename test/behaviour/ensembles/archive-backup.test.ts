@@ -23,7 +23,7 @@ async function waitFor(replicas: ArchivedReplicas, { coord }: Replica, condition
   }
 }
 
-describe('restoreFrom with an archive', () => {
+describe('restoreFrom with an archive @slow', () => {
   let folder: TempFolder
   let restoreFrom: string
   let backup: { readonly zxid: bigint; readonly takenAt: number }
@@ -52,7 +52,7 @@ describe('restoreFrom with an archive', () => {
   })
   after(() => folder[Symbol.dispose]())
 
-  it('starts from the file after the usual wait, with higher tokens and without sessions @slow', async () => {
+  it('starts from the file after the usual wait, with higher tokens and without sessions', async () => {
     await using replicas = new ArchivedReplicas()
     const replica = await restore(replicas)
     assert.ok(replicas.now >= 6000)
@@ -65,7 +65,7 @@ describe('restoreFrom with an archive', () => {
     assert.match(replica.warnings.join(), /^this ensemble started from the backup that was taken at/)
   })
 
-  it('resumes the TTLs of an old backup @slow', async () => {
+  it('resumes the TTLs of an old backup', async () => {
     await using replicas = new ArchivedReplicas()
     await replicas.advance(7 * 86_400_000)
     const replica = await restore(replicas)
@@ -76,7 +76,7 @@ describe('restoreFrom with an archive', () => {
   })
 
   for (const ending of ['a clean stop', 'a crash', 'the loss of the lease record'])
-    it(`does not restore again after ${ending} @slow`, async () => {
+    it(`does not restore again after ${ending}`, async () => {
       await using replicas = new ArchivedReplicas()
       const first = await restore(replicas)
       await replicas.until(first.coord.durably(() => first.coord.delete('/saved')))
@@ -89,7 +89,7 @@ describe('restoreFrom with an archive', () => {
       assert.match(next.warnings.join(), /restoreFrom .* was ignored/)
     })
 
-  it('needs the file only if it applies @slow', async () => {
+  it('needs the file only if it applies', async () => {
     await using replicas = new ArchivedReplicas()
     const missing = { restoreFrom: folder.at('missing') }
     const waiting = await replicas.start(missing)
@@ -107,7 +107,7 @@ describe('restoreFrom with an archive', () => {
     assert.ok(await has(replicas, await restore(replicas), '/saved'))
   })
 
-  it('never starts empty after a crash between recording the ensemble and archiving it @slow', async () => {
+  it('never starts empty after a crash between recording the ensemble and archiving it', async () => {
     const outcomes = new Set<string>()
     for (let delayMs = 0; delayMs <= 240; delayMs += 20) {
       await using replicas = new ArchivedReplicas()
@@ -124,7 +124,7 @@ describe('restoreFrom with an archive', () => {
     assert.deepEqual([...outcomes], ['looking', 'leader'])
   })
 
-  it('never replaces the unarchived data of a survivor @slow', async () => {
+  it('never replaces the unarchived data of a survivor', async () => {
     await using replicas = new ArchivedReplicas()
     failPuts(replicas)
     const [leader, survivor] = [await replicas.join(), await replicas.join({ restoreFrom })]

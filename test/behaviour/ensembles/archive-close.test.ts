@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { ArchivedReplicas, confirm, failPuts, has, heal, writeAndClose } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'
 
-describe('a clean stop with an archive', () => {
+describe('a clean stop with an archive @slow', () => {
   async function expectKept(replicas: ArchivedReplicas, replica: Replica): Promise<void> {
     await replicas.until(replica.coord.create('/last', 1))
     await replicas.close(replica)
@@ -12,7 +12,7 @@ describe('a clean stop with an archive', () => {
     assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
   }
 
-  it('does not wait for the deletion of earlier ensembles @slow', async () => {
+  it('does not wait for the deletion of earlier ensembles', async () => {
     await using replicas = new ArchivedReplicas()
     const first = await replicas.join()
     for (let count = 0; count < 20; count += 1) await confirm(replicas, first, `/${count}`)
@@ -68,7 +68,7 @@ describe('a clean stop with an archive', () => {
   }
 
   for (const requestMs of [10, 10_000])
-    it(`keeps the last writes if an upload of the largest size was lost, and its repetition takes ${requestMs} ms @slow`, async () => {
+    it(`keeps the last writes if an upload of the largest size was lost, and its repetition takes ${requestMs} ms`, async () => {
       await using replicas = new ArchivedReplicas()
       const replica = await loseLargestUpload(replicas, requestMs)
       await replicas.close(replica)
@@ -76,7 +76,7 @@ describe('a clean stop with an archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/last'))
     })
 
-  it('does not duplicate the uploads of a backlog on a link of 400 KiB per second @slow', async () => {
+  it('does not duplicate the uploads of a backlog on a link of 400 KiB per second', async () => {
     await using replicas = new ArchivedReplicas()
     const replica = await replicas.join()
     await confirm(replicas, replica, '/first')
@@ -96,7 +96,7 @@ describe('a clean stop with an archive', () => {
     ['its start', 200],
     ['a moment ago', 1500],
   ] as const)
-    it(`does not hold up a healthy leader's follower that has had no access since ${since} @slow`, async () => {
+    it(`does not hold up a healthy leader's follower that has had no access since ${since}`, async () => {
       await using replicas = new ArchivedReplicas()
       let isDenied = since === 'its start'
       replicas.faultOf = (process) => (isDenied && process === 'r2' ? { failure: 'rejected' } : undefined)
@@ -108,7 +108,7 @@ describe('a clean stop with an archive', () => {
       assert.ok(replicas.now - startedAt < limitMs, `close() took ${replicas.now - startedAt} ms`)
     })
 
-  it('holds off a successor while it repeats a lost upload @slow', async () => {
+  it('holds off a successor while it repeats a lost upload', async () => {
     await using replicas = new ArchivedReplicas()
     const closing = (await loseLargestUpload(replicas, 10)).coord.close()
     await replicas.advance(200)
@@ -184,7 +184,7 @@ describe('a clean stop with an archive', () => {
       assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
     })
 
-  it('uses its whole timeoutMs to outlast an outage @slow', async () => {
+  it('uses its whole timeoutMs to outlast an outage', async () => {
     await using replicas = new ArchivedReplicas()
     const replica = await replicas.join()
     await confirm(replicas, replica, '/first')
@@ -242,7 +242,7 @@ describe('a clean stop with an archive', () => {
     assert.deepEqual(refs, [false, true, false])
   })
 
-  it('deletes the objects of earlier short runs @slow', async () => {
+  it('deletes the objects of earlier short runs', async () => {
     await using replicas = new ArchivedReplicas()
     replicas.faultOf = (_, call) => (call === 'list' || call === 'delete' ? { requestMs: 150 } : undefined)
     for (let run = 0; run < 6; run += 1) await writeAndClose(replicas, `/${run}`)
@@ -251,7 +251,7 @@ describe('a clean stop with an archive', () => {
 
   for (const failure of ['rejected', 'dropped'] as const)
     for (const order of ['012', '102', '120', '201'])
-      it(`keeps the writes of a leader whose calls are ${failure}, if the replicas close in the order ${order} @slow`, async () => {
+      it(`keeps the writes of a leader whose calls are ${failure}, if the replicas close in the order ${order}`, async () => {
         for (const delayMs of [0, 8000]) {
           await using replicas = new ArchivedReplicas()
           const all = await replicas.three()
@@ -264,7 +264,7 @@ describe('a clean stop with an archive', () => {
         }
       })
 
-  it('keeps the writes of a leader that never had access, if the last replica with access closes @slow', async () => {
+  it('keeps the writes of a leader that never had access, if the last replica with access closes', async () => {
     await using replicas = new ArchivedReplicas()
     const [healthy, second, third] = await replicas.three()
     await confirm(replicas, healthy, '/first')
@@ -278,7 +278,7 @@ describe('a clean stop with an archive', () => {
     assert.ok(await has(replicas, await replicas.join(), '/last'))
   })
 
-  it('holds off a successor until a long upload has ended @slow', async () => {
+  it('holds off a successor until a long upload has ended', async () => {
     await using replicas = new ArchivedReplicas()
     const old = await replicas.join()
     await confirm(replicas, old, '/first')

@@ -16,9 +16,9 @@ async function writeTwoSnapshots(replicas: ArchivedReplicas): Promise<Replica> {
   return replica
 }
 
-describe('a damaged archive', () => {
+describe('a damaged archive @slow', () => {
   for (const kind of ['part', 'head'])
-    it(`is restored from the older snapshot if the newest has a damaged ${kind} @slow`, async () => {
+    it(`is restored from the older snapshot if the newest has a damaged ${kind}`, async () => {
       await using replicas = new ArchivedReplicas()
       await replicas.close(await writeTwoSnapshots(replicas))
       damage(replicas, kind)
@@ -27,7 +27,7 @@ describe('a damaged archive', () => {
       assert.match(next.warnings.join(), /is damaged. All data was restored/)
     })
 
-  it('is not restored from an older snapshot whose log ends earlier @slow', async () => {
+  it('is not restored from an older snapshot whose log ends earlier', async () => {
     await using replicas = new ArchivedReplicas({ join: { replaceAfterMs: 20_000 } })
     replicas.crash(await writeTwoSnapshots(replicas))
     damage(replicas, 'part')
@@ -62,7 +62,7 @@ describe('a damaged archive', () => {
   describe('without a lease record', () => {
     for (const kind of ['part', 'head'])
       for (const series of [1, 2])
-        it(`waits for the missing ${kind} of the last of ${series} series @slow`, async () => {
+        it(`waits for the missing ${kind} of the last of ${series} series`, async () => {
           await using replicas = new ArchivedReplicas()
           for (let count = 1; count <= series; count += 1) {
             await writeAndClose(replicas, `/${count}`)

@@ -197,9 +197,9 @@ describe('the archive', () => {
     })
   })
 
-  describe('jobs', () => {
+  describe('jobs @slow', () => {
     for (const effect of ['a step', 'a child', 'a last attempt'])
-      it(`start ${effect} only after its causes are archived @slow`, async () => {
+      it(`start ${effect} only after its causes are archived`, async () => {
         await using replicas = new ArchivedReplicas()
         const replica = await replicas.join()
         const { coord } = replica
@@ -228,7 +228,7 @@ describe('the archive', () => {
         assert.equal(runs, 1)
       })
 
-    it('count every crash after the first if a job crashes its replica at once @slow', async () => {
+    it('count every crash after the first if a job crashes its replica at once', async () => {
       await using replicas = new ArchivedReplicas()
       let replica = await replicas.join()
       await replicas.until(replica.coord.durably(() => replica.coord.jobs('orders').submit(1, { id: 'a' })))
@@ -249,7 +249,7 @@ describe('the archive', () => {
       await assert.rejects(replicas.until(jobs.job('a').result()), { code: 'COORD_JOB_FAILED' })
     })
 
-    it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots @slow', async () => {
+    it('use up the attempts of a job that crashes every replica, behind short jobs and with slow snapshots', async () => {
       await using replicas = new ArchivedReplicas()
       const first = await replicas.join()
       const submit = (value: number): Promise<unknown> =>
@@ -352,7 +352,7 @@ describe('the archive', () => {
     })
   })
 
-  describe('a restart', () => {
+  describe('a restart @slow', () => {
     it('waits if the archive is behind the mark, until the operator deletes the lease record', async () => {
       await using replicas = new ArchivedReplicas()
       const first = await replicas.join()
@@ -372,7 +372,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/later'))
     })
 
-    it('prefers a newer archive to a survivor @slow', async () => {
+    it('prefers a newer archive to a survivor', async () => {
       await using replicas = new ArchivedReplicas()
       const [leader, follower, survivor] = await replicas.three()
       await confirm(replicas, survivor, '/first')
@@ -386,7 +386,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, survivor, '/confirmed'))
     })
 
-    it('waits if a survivor has reached the mark, but its store has not @slow', async () => {
+    it('waits if a survivor has reached the mark, but its store has not', async () => {
       await using replicas = new ArchivedReplicas()
       const { objects } = replicas
       const pair = [await replicas.join(), await replicas.join()] as const
@@ -405,7 +405,7 @@ describe('the archive', () => {
       assert.ok(await has(replicas, await replicas.join(), '/confirmed'))
     })
 
-    it("never finds another leader's epoch in the store of a deposed leader @slow", async () => {
+    it("never finds another leader's epoch in the store of a deposed leader", async () => {
       await using replicas = new ArchivedReplicas()
       const objects = replicas.objects as Map<string, Uint8Array>
       const isSlow = (process: string, name: string): boolean => process === 'r1' && name.includes('.head.')
@@ -582,7 +582,7 @@ describe('the archive', () => {
       assert.equal(await has(replicas, await replicas.join(), '/stale'), false)
     })
 
-    it('keeps the mark under a leader without the option, which never replaces the ensemble @slow', async () => {
+    it('keeps the mark under a leader without the option, which never replaces the ensemble', async () => {
       await using replicas = new ArchivedReplicas()
       const { objects } = replicas
       const archived = [await replicas.join(), await replicas.join()] as const

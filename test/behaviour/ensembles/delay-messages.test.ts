@@ -13,7 +13,7 @@ function hangDisks(fleet: Fleet): void {
   for (const { disk } of fleet.machines) disk.syncMs = (): number => 60_000
 }
 
-describe('the cause in a message about a delay', () => {
+describe('the cause in a message about a delay @slow', () => {
   it('is a slow link or disk if a read times out although there is a quorum', async () => {
     await using fleet = await Fleet.start({ durable: true })
     const coord = fleet.machine.coord as Coord

@@ -5,13 +5,13 @@ import { leaderFirst } from '../../support/coords.ts'
 
 const common = { size: 3, valueEncoding: 'utf8', sharesHost: true } as const
 
-describe('detection of a crashed process by other processes on the same machine', () => {
+describe('detection of a crashed process by other processes on the same machine @slow', () => {
   for (const [crashDelayMs, from, to] of [
     [undefined, 1000, 1200],
     [0, 0, 100],
     [3000, 3000, 3200],
   ] as const) {
-    it(`releases the crashed process's lock after crashDelayMs (${crashDelayMs ?? 'default'}), whether it was the leader or a follower @slow`, async () => {
+    it(`releases the crashed process's lock after crashDelayMs (${crashDelayMs ?? 'default'}), whether it was the leader or a follower`, async () => {
       for (const isLeader of [false, true]) {
         await using ensemble = await createTestEnsemble({ ...common, seed: 11, crashDelayMs })
         const [leader, one, other] = leaderFirst(ensemble.coords)

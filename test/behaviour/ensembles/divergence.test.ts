@@ -41,7 +41,7 @@ async function doubtFromCheckpoint(ensemble: Ensemble) {
   return { leader, wrong, gone }
 }
 
-describe('an ensemble whose replicas have diverged', () => {
+describe('an ensemble whose replicas have diverged @slow', () => {
   const folder = folderFor('all')
 
   for (const role of ['follower', 'leader']) {
@@ -103,7 +103,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.ok(await gone.exists('/a'))
   })
 
-  it('keeps two voters with conflicting state out of service after a restart, even if one of them stalls while an observer is connected @slow', async () => {
+  it('keeps two voters with conflicting state out of service after a restart, even if one of them stalls while an observer is connected', async () => {
     for (let pausedAtMs = 0; pausedAtMs <= 2000; pausedAtMs += 400) {
       await using ensemble = await createWith(75, oftenCheckpoints, 3)
       await ensemble.join({ role: 'observer' })
@@ -147,7 +147,7 @@ describe('an ensemble whose replicas have diverged', () => {
     await ensemble.until(leader.create('/after', ''))
   })
 
-  it('notifies watchers on a repaired member exactly once of each missed or rolled-back change @slow', async () => {
+  it('notifies watchers on a repaired member exactly once of each missed or rolled-back change', async () => {
     await using ensemble = await create(75, 3, true)
     const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     const [heard, known]: [string[], Set<string>] = [[], new Set()]
@@ -184,7 +184,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.deepEqual([known.has('/a'), known.has('/b'), known.has('/wrong')], [true, true, false])
   })
 
-  it('lets a member that lost its disk rejoin after the other two voters disagreed about the state @slow', async () => {
+  it('lets a member that lost its disk rejoin after the other two voters disagreed about the state', async () => {
     await using ensemble = await create(76, 3, true)
     const [leader, wrong, gone] = leaderFirst(ensemble.coords)
     ensemble.crash(gone)
@@ -236,7 +236,7 @@ describe('an ensemble whose replicas have diverged', () => {
     assert.ok(explained.some(({ reason }) => /you must choose/.test(reason)))
   })
 
-  it("lets a lagging voter catch up from the leader's snapshot after the diverged observer and another voter have crashed @slow", async () => {
+  it("lets a lagging voter catch up from the leader's snapshot after the diverged observer and another voter have crashed", async () => {
     await using ensemble = await createWith(75, { tail: { entries: 3, bytes: 1 << 20 } })
     const wrong = await ensemble.join({ role: 'observer' })
     const [leader, silent, gone] = leaderFirst(ensemble.coords)

@@ -7,7 +7,7 @@ import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { leaderFirst } from '../../support/coords.ts'
 import { diverge } from './diverge.ts'
 
-describe('a member that detects replica divergence while writing a checkpoint', () => {
+describe('a member that detects replica divergence while writing a checkpoint @slow', () => {
   for (const syncMs of [150, 250, 400]) {
     it(`replays its log and resumes serving clients (fsync takes ${syncMs} ms)`, async () => {
       const limits = { checkpointEntries: 12, checkpointShare: 0 }

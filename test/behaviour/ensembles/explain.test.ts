@@ -15,7 +15,7 @@ const missingOf = (coord: Pick<Coord, 'explain'>): string[] =>
     .missing.map(({ name, why }) => `${name}: ${why}`)
     .sort()
 
-describe('explain()', () => {
+describe('explain() @slow', () => {
   it('reports a healthy ensemble in a JSON-serializable form', async () => {
     await using ensemble = await createTestEnsemble({ seed: 1 })
     for (const coord of ensemble.coords) {
@@ -27,7 +27,7 @@ describe('explain()', () => {
     }
   })
 
-  it('reports "noQuorum" on a new member that joins while too few voters are running @slow', async () => {
+  it('reports "noQuorum" on a new member that joins while too few voters are running', async () => {
     const ports = await freePorts(3)
     const peers = ports.map(addressAt)
     const founders = await Promise.all(ports.map((port) => joinEnsemble({ listen: { port }, peers })))

@@ -12,7 +12,7 @@ function observe(coord: Coord<string>): { readonly warnings: string[]; readonly 
   return { warnings: warningsOf(coord), states }
 }
 
-describe('an ensemble under injected faults', () => {
+describe('an ensemble under injected faults @slow', () => {
   it("commits writes more slowly while the leader's outgoing messages are delayed, and recovers when the network heals", async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3, valueEncoding: 'utf8' })
     const [leader, ...others] = leaderFirst(ensemble.coords)
@@ -43,7 +43,7 @@ describe('an ensemble under injected faults', () => {
     assert.ok(await back.exists('/after'))
   })
 
-  it('transfers leadership to a fully connected voter, so a follower cut off from the leader keeps its session @slow', async () => {
+  it('transfers leadership to a fully connected voter, so a follower cut off from the leader keeps its session', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 6, valueEncoding: 'utf8' })
     const [leader, cut, between] = leaderFirst(ensemble.coords)
     await ensemble.until(cut.create('/mine', undefined, { mode: 'ephemeral' }))
@@ -111,7 +111,7 @@ describe('an ensemble under injected faults', () => {
     assert.ok(await follower.exists('/kept'))
   })
 
-  it('backs off when a store fails repeatedly @slow', async () => {
+  it('backs off when a store fails repeatedly', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 8, durable: true, valueEncoding: 'utf8' })
     const [leader, follower] = leaderFirst(ensemble.coords)
     let returns = 0

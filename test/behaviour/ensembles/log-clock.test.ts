@@ -73,7 +73,7 @@ describe('the replicated log clock @slow', () => {
   })
 })
 
-describe('the replicated log clock in an idle ensemble', () => {
+describe('the replicated log clock in an idle ensemble @slow', () => {
   const folder = folderFor('all')
   const limitOf = (coord: Coord, perMs: number) => coord.rateLimit('logins', { limit: 1, perMs })
   /** Each kind starts something that expires after `ms`, and later reports whether it has expired. */

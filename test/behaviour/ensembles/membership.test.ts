@@ -80,8 +80,8 @@ describe('automatic voter management', () => {
   })
 })
 
-describe('reconfigure()', () => {
-  it('demotes a voter and promotes an observer @slow', async () => {
+describe('reconfigure() @slow', () => {
+  it('demotes a voter and promotes an observer', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 3, seed: 5 })
     const [a] = ensemble.coords
     const d = await ensemble.join({ name: 'd' })
@@ -176,7 +176,7 @@ describe('canStop()', () => {
   })
 })
 
-describe('graceful shutdown', () => {
+describe('graceful shutdown @slow', () => {
   it('promotes an observer before an in-memory voter closes', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, voters: 3, seed: 12 })
     const d = await ensemble.join()
@@ -202,7 +202,7 @@ describe('graceful shutdown', () => {
     await advanceUntil(ensemble, () => votersOf(leader).length === 3, 'three vote')
   })
 
-  it('keeps a durable voter in the voter set after close() @slow', async () => {
+  it('keeps a durable voter in the voter set after close()', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 14, durable: true })
     const [leader, other] = leaderFirst(ensemble.coords)
     await ensemble.until(other.close())
@@ -238,7 +238,7 @@ describe('graceful shutdown', () => {
     )
   })
 
-  it('resolves leave() only once the remaining members can form a quorum on their own, even with slow disks @slow', async () => {
+  it('resolves leave() only once the remaining members can form a quorum on their own, even with slow disks', async () => {
     for (const syncMs of [0, 20, 100, 300]) {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 3, durable: true })
       const [leader, leaver, other] = leaderFirst(ensemble.coords)

@@ -40,7 +40,7 @@ async function neverBoth(ensemble: Ensemble, forMs: number, first: Held, next: H
 
 const ticketOf = ({ id, password }: Session) => ({ id, password })
 
-describe('a session takeover', () => {
+describe('a session takeover @slow', () => {
   /** Creates an ensemble in which one process holds a lock through a dedicated session. */
   async function holding(size: 3 | 5, options: { readonly durable?: boolean; readonly timeoutMs?: number } = {}) {
     const ensemble = await createTestEnsemble({ size, seed: 5, durable: options.durable ?? false })
@@ -79,14 +79,14 @@ describe('a session takeover', () => {
     await passOn(ensemble, moved, first, leader)
   })
 
-  it('does not complete until a stalled previous owner has lost the session @slow', async () => {
+  it('does not complete until a stalled previous owner has lost the session', async () => {
     const { ensemble, leader, a, b, first, attach } = await holding(3)
     ensemble.pause(a, 20_000)
     const { value: moved } = await watched(ensemble, b.openSession({ attach }), () => false)
     await passOn(ensemble, moved, first, leader)
   })
 
-  it("keeps the session's lock until the previous owner times out, even if a new owner with a shorter timeout crashes @slow", async () => {
+  it("keeps the session's lock until the previous owner times out, even if a new owner with a shorter timeout crashes", async () => {
     for (const diesAtOnce of [false, true]) {
       const { ensemble, leader, a, b, others, first, attach } = await holding(5, { timeoutMs: 30_000 })
       ensemble.partition([a], [leader, b, ...others])
@@ -102,7 +102,7 @@ describe('a session takeover', () => {
     }
   })
 
-  it('waits another full session timeout if the leader changes while the takeover is pending @slow', async () => {
+  it('waits another full session timeout if the leader changes while the takeover is pending', async () => {
     const { ensemble, leader, a, b, others, first, attach } = await holding(5)
     ensemble.partition([a], [leader, b, ...others])
     const opening = b.openSession({ attach })

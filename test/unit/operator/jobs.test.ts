@@ -13,7 +13,7 @@ interface Mail {
 const day = 86_400_000
 const shown = { values: 200 }
 
-describe('the operator API for jobs', () => {
+describe('the operator API for jobs @slow', () => {
   let ensemble: TestEnsemble
   let operator: Operator
   let b: Coord<unknown>
@@ -169,7 +169,7 @@ describe('the operator API for jobs', () => {
     assert.match((await whyOf('last')) ?? '', /runningMax \(2\)/)
   })
 
-  it('retries the failed jobs that match a filter in batches, with few writes @slow', async () => {
+  it('retries the failed jobs that match a filter in batches, with few writes', async () => {
     const mails = b.jobs<Mail>('mails')
     const worker = await wait(
       mails.work(

@@ -19,7 +19,7 @@ async function threeMembers(seed: number) {
   return { ensemble, a, b, c, operator: new Operator(a) }
 }
 
-describe('the operator API', () => {
+describe('the operator API @slow', () => {
   afterEach(() => Promise.all(ensembles.splice(0).map((ensemble) => ensemble[Symbol.asyncDispose]())))
 
   it('reports the leader and the missing members, with and without a quorum', async () => {
@@ -160,7 +160,7 @@ describe('the operator API', () => {
     assert.deepEqual([lost.freed.length, lost.ended, lost.silent], [1, lost.freed, []])
   })
 
-  it("completes a forced lock release only after the holder's callback returns, even if the callback ignores its abort signal @slow", async () => {
+  it("completes a forced lock release only after the holder's callback returns, even if the callback ignores its abort signal", async () => {
     type Run = (coord: Coord, work: () => Promise<void>) => unknown
     const runs: Readonly<Record<string, Run>> = {
       '/locks/ledger': (coord, work) => coord.withLock('/locks/ledger', work),
@@ -300,7 +300,7 @@ describe('the operator API', () => {
     assert.ok(operator.events().some(({ kind, type }) => kind === 'member' && type === 'unlinked'))
   })
 
-  it('reports the original expiry time of a session after the member restarts @slow', async () => {
+  it('reports the original expiry time of a session after the member restarts', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 9, durable: true })
     const [a, b, c] = ensemble.coords
     await ensemble.until(b.lock('/locks/ledger'))

@@ -74,7 +74,7 @@ const waits: Record<string, (coord: Coord, signal: AbortSignal) => Promise<unkno
   },
 }
 
-describe('a recipe call with an abort signal or timeout', () => {
+describe('a recipe call with an abort signal or timeout @slow', () => {
   for (const [name, wait] of Object.entries(waits)) {
     it(`rejects immediately with an AbortError when aborted during a partition: ${name}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, sessionTimeoutMs: 30_000, requestTimeoutMs: 20_000 })

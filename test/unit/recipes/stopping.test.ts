@@ -64,7 +64,7 @@ async function closeDuring(begin: Begin, jobMs: number, timeoutMs?: number) {
   return { first, next: others[0], closedAt, tookMs }
 }
 
-describe('graceful client shutdown', () => {
+describe('graceful client shutdown @slow', () => {
   for (const [name, begin] of Object.entries(works)) {
     it(`lets running work finish before another process takes over: ${name}`, async () => {
       const { first, next, closedAt, tookMs } = await closeDuring(begin, 600)

@@ -199,7 +199,7 @@ function requireOutages(answers: Readonly<Record<string, unknown>>): void {
 const allOf = (asks: Readonly<Record<string, Ask>>, answer: boolean) =>
   Object.fromEntries(Object.keys(asks).map((name) => [name, answer]))
 
-describe('the public API without a quorum', () => {
+describe('the public API without a quorum @slow', () => {
   // Run each query alone, because a local read would wait behind a write of the same session.
   for (const [name, ask] of Object.entries(rejecting))
     it(`rejects ${name} even if it is called before the member detects the outage`, async () =>
@@ -213,10 +213,10 @@ describe('the public API without a quorum', () => {
   it('returns false from safety checks such as canStop()', async () =>
     assert.deepEqual(await answersTo(certain, 30_000), allOf(certain, false)))
 
-  it('marks caches and watchers as stale @slow', async () =>
+  it('marks caches and watchers as stale', async () =>
     assert.deepEqual(await answersTo(stale, 30_000), allOf(stale, true)))
 
-  it('rejects every short call within one request timeout, regardless of queueing and of when the outage began @slow', async () => {
+  it('rejects every short call within one request timeout, regardless of queueing and of when the outage began', async () => {
     const calls: Readonly<Record<string, (a: Coord<unknown>) => Promise<unknown>>> = {
       'Client.lockStatus': (a) => a.lockStatus('/held'),
       'Counter.add': (a) => a.counter('/count').add(1),

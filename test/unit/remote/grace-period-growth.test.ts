@@ -27,7 +27,7 @@ async function startService(fleet: Fleet) {
   return { old, start, states }
 }
 
-describe('a service that grows from one process to three', () => {
+describe('a service that grows from one process to three @slow', () => {
   for (const ports of [
     [0, 1, 2],
     [2, 1, 0],

@@ -48,7 +48,7 @@ function restartedElsewhere(fleet: Fleet): Promise<Coord<unknown>> {
 
 const test = testWith(() => Fleet.start({ members: 1, join: options }))
 
-describe('a restarted member that may have lost its lock state', () => {
+describe('a restarted member that may have lost its lock state @slow', () => {
   it('waits for a stalled lock holder to time out after all three members of an in-memory ensemble restart', async () => {
     await using fleet = await Fleet.start({ members: 3, join: options })
     const worker = fleet.world.addMachine('worker', false)

@@ -6,7 +6,7 @@ import { Fleet } from './fleet.ts'
 
 const test = testWith(() => Fleet.start({ delayMs: { min: 5, max: 5 } }))
 
-describe('a remote session that fails over repeatedly', () => {
+describe('a remote session that fails over repeatedly @slow', () => {
   test('recovers all replies that were lost when its member crashed', async (fleet) => {
     const { network } = fleet.world
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
@@ -108,7 +108,7 @@ describe('a remote session that fails over repeatedly', () => {
     assert.deepEqual([states, lock.held, me.client.session.id], [[], true, id])
   })
 
-  it('receives a missed watch event even if the member that it fails over to crashes before the watches are restored @slow', async () => {
+  it('receives a missed watch event even if the member that it fails over to crashes before the watches are restored', async () => {
     for (const ms of [5, 15, 25, 35, 45]) {
       await using fleet = await Fleet.start({ members: 5, delayMs: { min: 10, max: 10 } })
       const me = fleet.connect<string>({ valueEncoding: 'utf8' })

@@ -167,7 +167,7 @@ async function mostHosts(seeds: number, choose: Choose, kept: number): Promise<n
   return most
 }
 
-describe('electing the process that runs a shared member', () => {
+describe('electing the process that runs a shared member @slow', () => {
   for (const kept of [1, 2, 16]) {
     it(`never elects two processes at once when cleanup keeps the newest ${kept} socket file(s)`, async () => {
       assert.equal(await mostHosts(30, chooseHost, kept), 1)

@@ -34,7 +34,7 @@ async function contended(options: ThreadedOptions = {}) {
   }
 }
 
-describe('a lock acquired through a member that runs in a worker thread', () => {
+describe('a lock acquired through a member that runs in a worker thread @slow', () => {
   it('stays held while the event loop is blocked for longer than the session timeout', async () => {
     const { threaded, lock, isPassedOn } = await contended()
     await using _ = threaded

@@ -18,7 +18,7 @@ describe("options passed to a member's worker thread", () => {
     assert.deepEqual(movableOptions({ ...given, ...ofClient }), wanted)
   })
 
-  it('cause an error that identifies the option if a value cannot be cloned', async () => {
+  it('cause an error that identifies the option if a value cannot be cloned @slow', async () => {
     const peers = (): Promise<string[]> => Promise.resolve([])
     const tls = { key: 'k', cert: 'c', ca: new Map() as never }
     assert.throws(() => movableOptions({ peers }), {

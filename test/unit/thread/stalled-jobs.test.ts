@@ -26,7 +26,7 @@ async function submit(threaded: Threaded, ...values: number[]): Promise<void> {
   await threaded.until(Promise.all(values.map((value) => pages.submit(bytes(value)))))
 }
 
-describe('a job worker whose event loop stalls', () => {
+describe('a job worker whose event loop stalls @slow', () => {
   it('keeps its running job but loses its unstarted jobs to another worker', async () => {
     await using threaded = await start()
     const started: number[] = []

@@ -51,7 +51,7 @@ function mostOf(left: readonly number[]): number {
   return Math.max(...left.slice(1).map((count, index) => (left[index] as number) - count))
 }
 
-describe('applying a log entry with many changes', () => {
+describe('applying a log entry with many changes @slow', () => {
   it('takes several event-loop turns, each with a limited number of changes', () => {
     const most = mostOf(leftAfterTurns(undefined))
     assert.ok(most > changesPerTurn / 2 && most <= changesPerTurn, `${most}`)

@@ -78,7 +78,7 @@ describe('container node cleanup', () => {
   })
 })
 
-describe("one client's concurrent calls on a path that does not exist yet", () => {
+describe("one client's concurrent calls on a path that does not exist yet @slow", () => {
   const order = Array.from({ length: 12 }, (_, index) => index)
   const calls = {
     lock: (coord: Client<Uint8Array>, index: number, seen: unknown[]) => coord.withLock('/a/b', () => seen.push(index)),

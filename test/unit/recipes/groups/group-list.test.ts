@@ -16,7 +16,7 @@ function note(view: GroupView<string>): string[] {
   return told
 }
 
-describe('several watchers of one group in a process', () => {
+describe('several watchers of one group in a process @slow', () => {
   it('share the reads that a membership change triggers', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const [a] = ensemble.coords
@@ -75,7 +75,7 @@ describe('several watchers of one group in a process', () => {
     }
   })
 
-  it('all recover the full member list after a partition expires their session @slow', async () => {
+  it('all recover the full member list after a partition expires their session', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
     const [a, b, c] = ensemble.coords
     const group = b.group('/group')

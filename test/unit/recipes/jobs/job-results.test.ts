@@ -139,7 +139,7 @@ describe('job.result() under load', () => {
   })
 })
 
-describe('job.result() with many concurrent callers', () => {
+describe('job.result() with many concurrent callers @slow', () => {
   it('rejects promptly when a job fails permanently or is cancelled', async () => {
     await using ensemble = await createTestEnsemble(threeMembers)
     const [submitter, worker] = ensemble.coords
@@ -151,7 +151,7 @@ describe('job.result() with many concurrent callers', () => {
     assert.deepEqual(await ensemble.until(Promise.all(results), sweepIntervalMs / 2), expected)
   })
 
-  it('rejects after the last failed attempt, and resolves when called again after a manual retry @slow', async () => {
+  it('rejects after the last failed attempt, and resolves when called again after a manual retry', async () => {
     await using ensemble = await createTestEnsemble(threeMembers)
     const [submitter, worker] = ensemble.coords
     let isBroken = true

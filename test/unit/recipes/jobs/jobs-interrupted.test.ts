@@ -4,7 +4,7 @@ import type { JobRun } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../../support/coords.ts'
 
-describe('a job that completes just as its worker is disconnected', () => {
+describe('a job that completes just as its worker is disconnected @slow', () => {
   for (const [length, outageMs] of [
     ['shorter', 4000],
     ['longer', 30_000],

@@ -7,7 +7,7 @@ import { Operator } from '../../../../lib/operator/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { jobsWith } from './jobs-with.ts'
 
-describe('jobs.list()', () => {
+describe('jobs.list() @slow', () => {
   it('lists the jobs of each state with their values, attempts, progress and times', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const mails = ensemble.coords[0].jobs<string, string>('mails')
@@ -97,7 +97,7 @@ describe('jobs.list()', () => {
 
   const backlog = process.env['CI_FULL'] ? 100_000 : 2000
 
-  it(`does the same work for a page with 200 and with ${backlog} jobs @slow`, async () => {
+  it(`does the same work for a page with 200 and with ${backlog} jobs`, async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const [coord] = ensemble.coords
     const mails = coord.jobs<number>('mails')

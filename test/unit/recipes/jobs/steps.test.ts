@@ -303,7 +303,7 @@ describe('a job with steps', () => {
   })
 })
 
-describe('a job handler that no longer owns its job', () => {
+describe('a job handler that no longer owns its job @slow', () => {
   const losses: Record<string, (coord: Coord<unknown>, run: JobRun) => Promise<unknown>> = {
     'its assignment was deleted': (coord, run) => coord.delete(run.path),
     'the job was cancelled': (coord) => coord.jobs('orders').job('x').cancel(),

@@ -64,7 +64,7 @@ describe('an acquisition that is aborted at any point', () => {
     })
 })
 
-describe('an attempt right after an aborted acquisition', () => {
+describe('an attempt right after an aborted acquisition @slow', () => {
   for (const [aborted, attempt] of [
     ['lock', 'tryLock'],
     ['semaphore.acquire', 'semaphore.tryAcquire'],

@@ -19,7 +19,7 @@ function bySender(heard: Messages): number[][] {
   return numbers
 }
 
-describe('a topic', () => {
+describe('a topic @slow', () => {
   it('delivers every new message to all subscribers in the same order, and no older messages', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json' })
     const [a, b] = ensemble.coords
@@ -40,7 +40,7 @@ describe('a topic', () => {
     assert.deepEqual(ofOne(false), [11, 12, 13, 14, 15])
   })
 
-  it('preserves the order of its first messages, and deletes its nodes after an idle period @slow', async () => {
+  it('preserves the order of its first messages, and deletes its nodes after an idle period', async () => {
     const networkDelayMs = { min: 3, max: 3 }
     await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs, valueEncoding: 'json' })
     const [a, b] = ensemble.coords
@@ -65,7 +65,7 @@ describe('a topic', () => {
     assert.equal(heard.length, 51)
   })
 
-  it("preserves each publisher's order when several processes create the topic concurrently @slow", async () => {
+  it("preserves each publisher's order when several processes create the topic concurrently", async () => {
     for (let seed = 1; seed <= 6; seed += 1) {
       await using ensemble = await createTestEnsemble({
         size: 3,
@@ -87,7 +87,7 @@ describe('a topic', () => {
     }
   })
 
-  it("preserves each publisher's order while the topic's node is being deleted @slow", async () => {
+  it("preserves each publisher's order while the topic's node is being deleted", async () => {
     for (let seed = 1; seed <= 4; seed += 1) {
       const networkDelayMs = { min: 0, max: 7 }
       await using ensemble = await createTestEnsemble({ size: 3, seed, valueEncoding: 'json', networkDelayMs })
@@ -150,7 +150,7 @@ describe('a topic', () => {
     assert.deepEqual(quiet, ['1', '2'])
   })
 
-  it('reports a gap if the last message expired before the subscriber reconnected @slow', async () => {
+  it('reports a gap if the last message expired before the subscriber reconnected', async () => {
     const limits = { tail: { entries: 5, bytes: 100_000 } }
     await using ensemble = await Ensemble.start({ size: 3, limits, join: { sessionTimeoutMs: 60_000 } })
     const { leader, follower } = ensemble

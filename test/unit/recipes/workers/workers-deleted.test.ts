@@ -13,7 +13,7 @@ const deletions: Readonly<Record<string, (client: Client<string>) => Promise<unk
   "the master election's nodes": (client) => client.delete('/resize/masters', { recursive: true }),
 }
 
-describe('a worker pool', () => {
+describe('a worker pool @slow', () => {
   for (const [what, remove] of Object.entries(deletions)) {
     it(`recovers and runs later tasks after a cleanup deletes ${what}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
@@ -44,7 +44,7 @@ describe('a worker pool', () => {
     })
   }
 
-  it('leaves no nodes behind once all tasks are done and all workers are closed @slow', async () => {
+  it('leaves no nodes behind once all tasks are done and all workers are closed', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'utf8' })
     const [a, b] = ensemble.coords
     const before = (await a.getChildren('/')).children

@@ -20,8 +20,8 @@ async function deploy(ensemble: Ensemble, old: Worker<string>, next: Promise<Wor
   return worker
 }
 
-describe('a submitted task', () => {
-  it('stays with its worker when another worker joins or its worker drains @slow', async () => {
+describe('a submitted task @slow', () => {
+  it('stays with its worker when another worker joins or its worker drains', async () => {
     for (const policy of ['balanced', 'capacity', 'sticky'] as const) {
       await using ensemble = await open(3, 1)
       const [a, b, c] = ensemble.coords
@@ -89,7 +89,7 @@ describe('a submitted task', () => {
     assert.match((await ensemble.until(submitter.workers('/mails').status())).tasks[0]?.error ?? '', /busy/)
   })
 
-  it('fails permanently if it crashes every process that runs it, while other tasks in those processes complete @slow', async () => {
+  it('fails permanently if it crashes every process that runs it, while other tasks in those processes complete', async () => {
     await using ensemble = await open(9, 3)
     const [submitter, ...others] = ensemble.coords
     const options = { attempts: 3 }
@@ -124,7 +124,7 @@ describe('a submitted task', () => {
     assert.match(status?.error ?? '', /ended during attempt 3/)
   })
 
-  it('is retried after the correct backoff across master failovers @slow', async () => {
+  it('is retried after the correct backoff across master failovers', async () => {
     await using ensemble = await open(7, 4)
     const [submitter, ...others] = ensemble.coords
     const tries: number[] = []

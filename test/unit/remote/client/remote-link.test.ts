@@ -4,7 +4,7 @@ import type { CallFrame } from '../../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../../lib/runtime/limits.ts'
 import { Fleet } from '../fleet.ts'
 
-describe('a remote session', () => {
+describe('a remote session @slow', () => {
   it('resumes without losing or repeating calls when its connection breaks', async () => {
     await using fleet = await Fleet.start({ delayMs: { min: 1, max: 5 } })
     const process = fleet.connect<string>({ valueEncoding: 'utf8' })
@@ -117,7 +117,7 @@ describe('a remote session', () => {
     assert.equal(process.client.state, 'connected')
   })
 
-  it('marks its locks as lost before delivering any reply after a long stall @slow', async () => {
+  it('marks its locks as lost before delivering any reply after a long stall', async () => {
     for (let seed = 1; seed <= 6; seed += 1) {
       await using fleet = await Fleet.start({ seed, delayMs: { min: 5, max: 5 } })
       const { client, process } = fleet.connect({ sessionTimeoutMs: 2_000 })

@@ -37,7 +37,7 @@ function zeros(count: number): Buffer {
   return Buffer.concat([head, Buffer.alloc(count)])
 }
 
-describe('schema-driven message decoding', () => {
+describe('schema-driven message decoding @slow', () => {
   it('decodes a message incrementally and returns the original value', () => {
     for (const message of frames) {
       const bytes = encodeValue(message)
@@ -61,7 +61,7 @@ describe('schema-driven message decoding', () => {
     assert.ok(isHello(read))
   })
 
-  it('skips a huge unknown field incrementally, without allocating memory for it @slow', () => {
+  it('skips a huge unknown field incrementally, without allocating memory for it', () => {
     const name = (text: string): Buffer => Buffer.concat([Buffer.from([0x60 | text.length]), Buffer.from(text)])
     const count = 4_000_000
     const bytes = Buffer.concat([

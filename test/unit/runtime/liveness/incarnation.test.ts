@@ -40,7 +40,7 @@ async function findingOf(sockets: readonly LivenessSocket[]): Promise<string> {
   return finding.type
 }
 
-describe('socket-based process liveness detection', () => {
+describe('socket-based process liveness detection @slow', () => {
   let processes: LivingProcesses
 
   before(function () {
@@ -55,7 +55,7 @@ describe('socket-based process liveness detection', () => {
     return { child, sockets: socketsFrom(line) }
   }
 
-  it('reports a process as dead only after it has exited, while monitoring many processes at once @slow', async () => {
+  it('reports a process as dead only after it has exited, while monitoring many processes at once', async () => {
     const started = await Promise.all(Array.from({ length: 8 }, () => processes.start(live)))
     const clock = new SystemClock()
     const found = started.map(() => [] as string[])
@@ -85,7 +85,7 @@ describe('socket-based process liveness detection', () => {
     })
   }
 
-  it("deletes a process's sockets on exit unless a session still refers to the process @slow", async () => {
+  it("deletes a process's sockets on exit unless a session still refers to the process", async () => {
     for (const [change, left] of [
       ['', 0],
       ['lives.countIncarnationUsers(1); ', 2],
@@ -97,7 +97,7 @@ describe('socket-based process liveness detection', () => {
     }
   })
 
-  it('does not report a process paused by SIGSTOP as dead, even if its listen backlog is full @slow', async () => {
+  it('does not report a process paused by SIGSTOP as dead, even if its listen backlog is full', async () => {
     const { child, sockets } = await startLiving()
     child.kill('SIGSTOP')
     assert.equal(await findingOf(sockets), 'alive')
@@ -124,7 +124,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf(socketsFrom(line)), 'unseen')
   })
 
-  it("supports more watchers than the socket's connection limit @slow", async () => {
+  it("supports more watchers than the socket's connection limit", async () => {
     const { child, sockets } = await startLiving()
     const clock = new SystemClock()
     const found = Array.from({ length: 40 }, () => [] as string[])
@@ -135,7 +135,7 @@ describe('socket-based process liveness detection', () => {
     for (const stop of watches) stop()
   })
 
-  it('reports a process as alive while a child that inherited its sockets is running @slow', async () => {
+  it('reports a process as alive while a child that inherited its sockets is running', async () => {
     const { child, line } = await processes.start(`
       import { spawn } from 'node:child_process'
       ${noteServers}
@@ -151,7 +151,7 @@ describe('socket-based process liveness detection', () => {
     await until('nothing holds the sockets', async () => (await findingOf(sockets)) === 'dead')
   })
 
-  it("shares the main thread's sockets with later worker threads, and keeps them open after those threads exit @slow", async () => {
+  it("shares the main thread's sockets with later worker threads, and keeps them open after those threads exit", async () => {
     const { child, line } = await processes.start(`
       import { Worker } from 'node:worker_threads'
       const text = 'import(' + JSON.stringify(livesFile) + ').then(async (lives) =>' +
@@ -171,7 +171,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf(socketsFrom(life)), 'dead')
   })
 
-  it('does not treat missing, replaced, copied or unrelated socket files as proof of death @slow', async () => {
+  it('does not treat missing, replaced, copied or unrelated socket files as proof of death', async () => {
     const { child, sockets } = await startLiving()
     const { child: other, sockets: dead } = await startLiving()
     const [a, b] = sockets as [LivenessSocket, LivenessSocket]
@@ -204,7 +204,7 @@ describe('socket-based process liveness detection', () => {
     assert.equal(await findingOf([a, b]), 'unseen')
   })
 
-  it('returns an inconclusive result and creates no sockets when file descriptors are exhausted @slow', async () => {
+  it('returns an inconclusive result and creates no sockets when file descriptors are exhausted', async () => {
     const { child, line } = await processes.start(live)
     await kill(child)
     const { line: told } = await processes.start(
