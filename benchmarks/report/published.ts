@@ -1,4 +1,4 @@
-/** The run behind the published figures: `npm run bench -- --publish`. It takes about half an hour. */
+/** The run behind the published figures: `npm run bench -- --publish`. It takes up to an hour. */
 import { fileURLToPath } from 'node:url'
 import type { Sampling } from '../workload.ts'
 
