@@ -49,7 +49,8 @@ describe('the host process of a member that several processes share', () => {
 
   test('closes a connection whose first message is invalid', async (ensemble) => {
     const reception = receptionOf(ensemble)
-    for (const message of [1, {}, { kind: 'view' }, { kind: 'operate', purpose: 'x' }, { kind: 'calls', calls: [] }]) {
+    const objects = [{}, { kind: 'view' }, { kind: 'operate', purpose: 'x' }, { kind: 'calls', calls: [] }]
+    for (const message of [1, null, undefined, ...objects]) {
       const client = visitorOf(ensemble, reception)
       client.send(message)
       await ensemble.advance(10)
