@@ -34,13 +34,14 @@ export const releaseCommits: Readonly<Record<string, string>> = {
   '0.2.0': '4810f61e5c0b345b3767d7157032e3920e563d7c',
   '0.3.0': '1705ca1ef672902cddd22248657dbf78897b54f6',
   '0.4.0': '03b6cc6b469b22482269f971e6fd962cddfe4505',
+  '0.5.0': 'c16f0798f3c1a250fc3b24d7cd3cebc51431e490',
 }
 
 /** The version of every release, oldest first. */
 export const releases: readonly string[] = Object.keys(releaseCommits)
 
 /** The release that a running ensemble upgrades from, member by member. */
-export const lastRelease = '0.4.0'
+export const lastRelease = '0.5.0'
 
 /** Lists `first` and all later releases. */
 export function releasesSince(first: string): readonly string[] {

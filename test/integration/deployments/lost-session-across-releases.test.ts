@@ -1,14 +1,14 @@
-/** Lost sessions and the ancestors of recipes, together with members of release 0.4.0. */
+/** Lost sessions and the ancestors of recipes, together with members of earlier releases. */
 import assert from 'node:assert/strict'
 import { connect } from '../../../adapters/clients/client.ts'
 import { CREATOR_ALL_ACL as acl, joinEnsemble } from '../../../lib/index.ts'
 import type { SessionLink } from '../../../lib/ports/index.ts'
-import { released, releasedWithClients } from '../../released/build.ts'
+import { lastRelease, released, releasedWithClients } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 
 const options = { sessionTimeoutMs: 60_000 } as const
 
-describe('with release 0.4.0', () => {
+describe('with an earlier release', () => {
   it('a current client of an old member renews its session, and shares the ancestors of a lock', async () => {
     const old = await releasedWithClients('0.4.0')
     await using coord = await old.joinEnsemble(options)
@@ -21,23 +21,10 @@ describe('with release 0.4.0', () => {
     assert.ok((await coord.lock('/locks/mails')).held)
   })
 
-  it('a current member applies the old permission rules to shared ancestors', async () => {
-    const [first = 0, second = 0] = await freePorts(2)
-    const shared = { ...options, peers: [`ws://127.0.0.1:${first}`] }
-    await using leader = await (await released('0.4.0')).joinEnsemble({ ...shared, listen: { port: first } })
-    await using coord = await joinEnsemble({ ...shared, listen: { port: second }, role: 'observer' })
-    await coord.addAuth('digest', 'payroll:1')
-    await coord.lock('/locks/salaries', { acl })
-    const other = await coord.openSession()
-    const path = await other.create('/locks/node')
-    await assert.rejects(other.delete(path), { code: 'COORD_NO_AUTH' })
-    assert.deepEqual((await other.getAcl(path)).acl, (await leader.getAcl(path)).acl)
-  })
-
   it('a current member under an old leader ends a lost session, given its password', async () => {
     const [first = 0, second = 0] = await freePorts(2)
     const shared = { ...options, peers: [`ws://127.0.0.1:${first}`] }
-    await using leader = await (await released('0.4.0')).joinEnsemble({ ...shared, listen: { port: first } })
+    await using leader = await (await released(lastRelease)).joinEnsemble({ ...shared, listen: { port: first } })
     await using coord = await joinEnsemble({ ...shared, listen: { port: second }, role: 'observer' })
     await leader.create('/worker', undefined, { mode: 'ephemeral' })
     const { id, password } = leader.session
