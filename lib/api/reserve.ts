@@ -1,28 +1,23 @@
 /**
  * Marks the writes that may exceed a budget by its reserve (core/tree/pressure.ts). A producer and a handler may share
- * a session and a queue, so only the async context tells them apart. It is not used before a write has been rejected.
+ * a session and a queue, so only the async context tells them apart.
  */
-import { type ContextStorage, createContextStorage } from '../base/ambient.ts'
 import { continuesWork } from '../core/tree/continued-work.ts'
 import type { Operation } from '../core/tree/operation.ts'
 import { featureLevels } from '../core/zab/features.ts'
+import { currentScope, inScope } from './work-scope.ts'
 
-/** The storage is global, because a handler may write through a client from another copy of the package. */
-const storageKey = Symbol.for('embedded-coord.reserve')
-const shared = globalThis as { [storageKey]?: ContextStorage<{ isActive: boolean }> }
-
-/** Lets `work` use the reserve until it settles. Timers that it has created keep its context for longer. */
+/** Lets `work` use the reserve until it settles, as the function of a job or task may. */
 export async function withReserve<T>(work: () => T): Promise<Awaited<T>> {
-  shared[storageKey] ??= createContextStorage()
   const scope = { isActive: true }
   try {
-    return await shared[storageKey].run(scope, work)
+    return await inScope(scope, work)
   } finally {
     scope.isActive = false
   }
 }
 
-const isWorking = (): boolean => shared[storageKey]?.getStore()?.isActive === true
+const isWorking = (): boolean => currentScope()?.isActive === true
 
 export const hasReserve = (level: number | undefined): boolean => (level ?? 0) >= featureLevels['0.5.0']
 

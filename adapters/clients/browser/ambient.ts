@@ -13,7 +13,6 @@ export function createContextStorage<T>(): ContextStorage<T> {
   let current: T | undefined
   return {
     getStore: () => current,
-    enterWith() {},
     run(store, act) {
       const outer = current
       current = store

@@ -1,6 +1,4 @@
-/** How a worker uses the reserve above a budget (api/reserve.ts), so that the work that it has started can finish. */
-import { withReserve } from '../../api/reserve.ts'
-import { budgetError } from '../../base/budget-error.ts'
+/** Slows a worker's new jobs while the reserve (api/reserve.ts) is low, so that its workflows in progress can finish. */
 import type { RecipeContext } from '../common/context.ts'
 
 /** Some jobs still start, because the suspended jobs may be waiting for them. */
@@ -13,15 +11,8 @@ export function noteReserve({ owner }: RecipeContext, isLow: boolean): void {
   else clientsWithLowReserve.delete(owner)
 }
 
-export type CallWrapper = <T>(call: () => T) => () => Promise<T>
-
-const postponing: CallWrapper = () => () => Promise.reject(budgetError('the room for running workflows'))
-
-const usingReserve: CallWrapper = (call) => () => withReserve(call)
-
 export class ReservePolicy {
   readonly #context: RecipeContext
-  #isNeeded = false
   /** Set while new jobs suspend. Such a job keeps its step results, and frees its slot for the next job. */
   #nextStartAt: number | undefined
 
@@ -29,17 +20,8 @@ export class ReservePolicy {
     this.#context = context
   }
 
-  /** Returns how a run calls the application's function. A new job is one without recorded steps. */
-  wrapperFor(isNewJob: boolean): CallWrapper | undefined {
-    if (isNewJob && !this.#admitNewJob()) return postponing
-    return this.#isNeeded ? usingReserve : undefined
-  }
-
-  noteRejection(): void {
-    this.#isNeeded = true
-  }
-
-  #admitNewJob(): boolean {
+  /** Returns whether a job without recorded steps may start now. */
+  admitNewJob(): boolean {
     if (this.#nextStartAt === undefined || !clientsWithLowReserve.has(this.#context.owner)) return true
     if (this.#context.clock.now() < this.#nextStartAt) return false
     this.noteNewJob(false)

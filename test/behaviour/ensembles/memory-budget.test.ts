@@ -277,24 +277,37 @@ describe('the reserve above the memory budget @slow', () => {
       assert.ok((await ensemble.until(Promise.all(backlog.map((job) => job.result())))).every(Boolean))
     })
 
-  it('drains the rest of a backlog after a job that must not be retried has failed', async () => {
+  it('serves the first run of a job, a step and a task, but not the code that outlives them', async () => {
     await using ensemble = await createTestEnsemble(single)
     const [coord] = ensemble.coords
-    const jobs = coord.jobs('mails')
-    const backlog = await ensemble.until(Promise.all([1, 2, 3].map(() => jobs.submit(value))))
+    const [jobs, workflows, tasks] = [coord.jobs('mails'), coord.jobs('orders'), coord.workers('/tasks')]
+    await ensemble.until(Promise.all([jobs.submit('job'), workflows.submit('step'), tasks.submit('task')]))
     await fill(ensemble, ballastOf(coord))
     await ensemble.until(coord.create('/excess', value.repeat(10), { mode: 'ephemeral' }))
-    const outcomes = Promise.allSettled(backlog.map((job) => job.result()))
-    await ensemble.until(
-      jobs.work(async (_, run) => {
-        run.retryInMs = Infinity
-        await coord.create(`/${run.id}`)
-      }),
-    )
-    assert.deepEqual(
-      (await ensemble.until(outcomes)).map(({ status }) => status),
-      ['rejected', 'fulfilled', 'fulfilled'],
-    )
+    const lateWrites: (() => Promise<unknown>)[] = []
+    const handle = (name: unknown): Promise<unknown> => {
+      lateWrites.push(AsyncResource.bind(() => coord.create('/late')))
+      return coord.claim(String(name))
+    }
+    await jobs.work(handle, { attempts: 1 })
+    await workflows.work((name, run) => run.step('claim', () => handle(name)), { attempts: 1 })
+    await tasks.work(handle)
+    await ensemble.advance(30_000)
+    assert.deepEqual([lateWrites.length, (await coord.exists('/claims'))?.numChildren], [3, 3])
+    for (const write of lateWrites) await assert.rejects(write, rejection)
+  })
+
+  it('fails a job that must not be retried once it is used up', async () => {
+    await using ensemble = await createTestEnsemble(single)
+    const [coord] = ensemble.coords
+    const job = await coord.jobs('mails').submit(1)
+    await fill(ensemble, ballastOf(coord))
+    await spendReserve(coord)
+    await coord.jobs('mails').work((_, run) => {
+      run.retryInMs = Infinity
+      return coord.create('/new')
+    })
+    await ensemble.until(assert.rejects(job.result(), { code: 'COORD_JOB_FAILED' }))
   })
 
   it('drains workflows whose step results would not all fit, and runs each step once', async () => {

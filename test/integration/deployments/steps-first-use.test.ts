@@ -1,4 +1,4 @@
-/** The async context of steps is created on first use, which only a new process can show. */
+/** The async context of jobs is created on first use, which only a new process can show. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -22,12 +22,18 @@ const replace = (run) => jobs.submit('next', { id: run.id, replace: true })
 const edits = []
 const editor = setInterval(async () => edits.shift()?.(), 1)
 const untilEdited = (run) => new Promise((resolve) => edits.push(() => resolve(replace(run))))
-await jobs.work(async (value, run) => {
-  if (value === 'plain') return run.report(1).then(() => 'done')
+await coord.withLock('/lock', () => coord.jobs('mails').submit(1))
+console.log(String(isUsed))
+const observed = (fn) => (value, run) => {
+  const result = fn(value, run)
+  result.catch(() => {})
+  return result
+}
+await jobs.work(observed(async (value, run) => {
   if (value === 'next') return run.waitFor('cancel', { timeoutMs: 1 })
   ${workflow}
-})
-for (const id of ['plain', 'first', 'second'])
+}))
+for (const id of ['first', 'second'])
   console.log(String(await (await jobs.submit(id, { id })).result()), String(isUsed))
 clearInterval(editor)
 await coord.close()
@@ -49,11 +55,11 @@ const workflows: Record<string, [workflow: string, event: string | undefined]> =
   ],
 }
 
-describe('plain jobs use no async context, and the first workflow has the result of the second', () => {
+describe('only workers use an async context, and the first workflow has the result of the second', () => {
   for (const [title, [workflow, event]] of Object.entries(workflows))
     it(`if it ${title}`, async () => {
       const args = ['--import', 'tsx', '--input-type=module', '--eval', programWith(workflow)]
       const { stdout } = await promisify(execFile)(process.execPath, args)
-      assert.equal(stdout, `done false\n${event} true\n${event} true\n`)
+      assert.equal(stdout, `false\n${event} true\n${event} true\n`)
     })
 })

@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events'
 import { textOfError } from '../../../api/errors/error-text.ts'
 import { encodeValue } from '../../../api/values/values.ts'
+import type { ScopedCaller } from '../../../api/work-scope.ts'
 import type { MultiOperation } from '../../../api/znodes.ts'
 import { inContext } from '../../../base/ambient.ts'
 import { absolutePath } from '../../common/paths.ts'
@@ -10,7 +11,6 @@ import { labelOf } from './step-errors.ts'
 import { registerStepSignal } from './step-handover.ts'
 import type { StepHost } from './step-host.ts'
 import { watchQuietly } from './step-promise.ts'
-import type { ScopedCaller } from './step-scope.ts'
 
 /** The argument of a step's function. */
 export interface Step {

@@ -31,6 +31,7 @@ export interface StepHost {
     readonly id: string
     readonly key: string
     readonly held: boolean
+    readonly hasReturned: boolean
     readonly absolute: string
     readonly token: bigint
     readonly attempt: number

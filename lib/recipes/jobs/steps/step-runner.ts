@@ -24,6 +24,7 @@
  */
 import { warnOf } from '../../../api/events/emit.ts'
 import type { ValueCodec } from '../../../api/values/values.ts'
+import { bindStepScope, currentScope } from '../../../api/work-scope.ts'
 import { hasAsyncContext } from '../../../base/ambient.ts'
 import { CoordError } from '../../../base/errors.ts'
 import { type Suspension, waitsForMax } from '../../../core/jobs/run-record.ts'
@@ -41,7 +42,6 @@ import type { Step } from './step-execution.ts'
 import { type Origin, registerRun } from './step-handover.ts'
 import type { ChildJob, Ending, Settlement, StepHost } from './step-host.ts'
 import { encodeStepName, idOf, type StepJournal } from './step-journal.ts'
-import { bindScope, currentScope } from './step-scope.ts'
 import { lingerMs, StepSlot } from './step-slot.ts'
 import { StepTasks, type Task } from './step-tasks.ts'
 import { StepWaits, type Wait } from './step-waits.ts'
@@ -138,7 +138,7 @@ export class StepRunner {
     const id = idOf({ kind: 'step', name })
     const attempts = this.#journal.find(id) === undefined ? readAttempts() : undefined
     return this.#call(id, name, this.#host.context.codec, (call) =>
-      this.#tasks.add({ call, fn, inScope: bindScope({ run: this.#host.run, step: name }), attempts }, this.#waits.now),
+      this.#tasks.add({ call, fn, inScope: bindStepScope(this.#host.run, name), attempts }, this.#waits.now),
     )
   }
 
