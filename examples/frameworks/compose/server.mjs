@@ -5,7 +5,7 @@ import { FileStorage } from 'embedded-coord/adapters/storage-file'
 const coord = await joinEnsemble({
   ...(await memberFromEnvironment({ size: 3 })),
   secret: process.env.COORD_SECRET,
-  memoryBudget: 100 * 2 ** 20, // leaves room for a restart within 512 MiB
+  memoryBudget: 64 * 2 ** 20, // leaves room for a restart within 512 MiB
   storage: new FileStorage('/data/coord'),
 })
 

@@ -1,6 +1,6 @@
 # An ordinary Deployment whose replicas form an ensemble through a bootstrap lease. The data is in memory only:
-# jobs and other data are lost if all replicas stop. For durable data, use the StatefulSet in ../kubernetes, or add
-# the archive option to server.mjs and raise terminationGracePeriodSeconds to 40.
+# jobs and other data are lost if all replicas stop. For durable data, use the StatefulSet in ../kubernetes, or the
+# variant with an archive in ../kubernetes-archive.
 #
 # Create the members' secret first. The pods do not start without it:
 #   kubectl create secret generic orders-coord --from-literal=secret="$(openssl rand -base64 32)"

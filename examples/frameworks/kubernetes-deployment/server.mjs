@@ -9,7 +9,7 @@ const { COORD_STANDALONE: standalone, COORD_SECRET: secrets, POD_IP: host, PORT:
 const secret = secrets?.split(',')
 
 // With waitFor: 'start', the probes already respond during the 30 s that the very first start takes.
-const memoryBudget = 100 * 2 ** 20 // leaves room for a snapshot within 512 MiB
+const memoryBudget = 64 * 2 ** 20 // leaves room for a snapshot within 512 MiB
 const coord = await joinEnsemble(
   standalone
     ? {}

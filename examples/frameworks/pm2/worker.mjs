@@ -3,7 +3,7 @@ import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 
 const coord = await joinEnsemble({
   ...(await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) })),
-  memoryBudget: 100 * 2 ** 20, // leaves room for a restart within the heap limit in ecosystem.config.cjs
+  memoryBudget: 64 * 2 ** 20, // leaves room for a restart within the heap limit in ecosystem.config.cjs
 })
 coord.singleton('mailer', (term) => {
   const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)

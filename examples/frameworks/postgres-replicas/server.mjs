@@ -25,7 +25,7 @@ const coord = await joinEnsemble({
   secret: secrets?.split(','),
   bootstrap: postgresLease(pool, 'orders'),
   // Leaves room for a snapshot in a container of 512 MiB, started with --max-old-space-size=256.
-  memoryBudget: 100 * 2 ** 20,
+  memoryBudget: 64 * 2 ** 20,
 })
 
 const { live, ready } = health(coord)

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Bundle } from '../../support/bundle.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
 import { ApiServer, leasesPath } from './api-server.ts'
-import { exampleProgram, runExample } from './examples.ts'
+import { archiveProgram, exampleProgram, runArchiveExample, runExample } from './examples.ts'
 import { type Features, Fleet, type FleetOptions, fleetPrograms } from './fleet.ts'
 import { PostgresServer } from './postgres-server.ts'
 import { isInstalled, requireStore, type StoreKind } from './programs.ts'
@@ -75,7 +75,7 @@ describe('interchangeable replicas with a bootstrap lease', function () {
   before(async () => {
     const selected = [...planned].filter(([test, { kind }]) => isSelected(test) && isInstalled(kind))
     const kinds = new Set(selected.map(([, { kind }]) => kind))
-    bundle = await Bundle.of([...fleetPrograms, exampleProgram])
+    bundle = await Bundle.of([...fleetPrograms, exampleProgram, archiveProgram])
     if (kinds.has('postgres')) postgres = await PostgresServer.create()
     if (kinds.has('kubernetes')) kubernetes = await ApiServer.create()
     for (const [index, [test, { kind, run }]] of selected.entries()) {
@@ -108,6 +108,12 @@ describe('interchangeable replicas with a bootstrap lease', function () {
     const pauseMs = Math.max(...fleet.results.slice(1).map((result) => result.pauseMs))
     return [...stagesOf(fleet), `the longest lock pause was ${Math.round(pauseMs)} ms`].join('\n')
   })
+
+  if (isFull)
+    concurrentTest(`keep their data when all pods of ${archiveProgram} stop`, 'kubernetes', async ({ store }) => {
+      await runArchiveExample(bundle, store)
+      return undefined
+    })
 
   // deployment.test.ts runs the Kubernetes example.
   concurrentTest(`keep their data in a rolling update of ${exampleProgram}`, 'postgres', async ({ store }) => {

@@ -1,4 +1,4 @@
-/** Runs the PostgreSQL example as real processes, with the default `replaceAfterMs`. */
+/** Runs the examples that use PostgreSQL as real processes, with the default `replaceAfterMs`. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -7,9 +7,11 @@ import { until } from '../../integration/sockets/fixture.ts'
 import type { Bundle } from '../../support/bundle.ts'
 import { Children, isRunning, outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { PostgresServer } from './postgres-server.ts'
 import { patienceMs, type StoreSettings } from './settings.ts'
 
 export const exampleProgram = 'examples/frameworks/postgres-replicas/server.mjs'
+export const archiveProgram = 'examples/frameworks/kubernetes-archive/server.mjs'
 
 interface Instance {
   readonly process: ChildProcess
@@ -31,6 +33,12 @@ function get({ process, output, url }: Instance, path: string): Promise<string> 
     return response?.ok ? body : sleep(250, undefined)
   }
   return until(`${path} succeeds`, attempt, patienceMs)
+}
+
+async function terminate({ process, output }: Instance): Promise<void> {
+  process.kill('SIGTERM')
+  await until('the example exits', () => !isRunning(process), patienceMs)
+  assert.equal(process.exitCode, 0, output())
 }
 
 /** Starts three instances, replaces all of them, and checks the probes, the visit counter and the exit codes. */
@@ -60,11 +68,6 @@ export async function runExample(bundle: Bundle, store: StoreSettings): Promise<
     assert.ok(count > visits, `the counter went from ${visits} to ${count}`)
     visits = count
   }
-  const terminate = async ({ process, output }: Instance): Promise<void> => {
-    process.kill('SIGTERM')
-    await until('the example exits', () => !isRunning(process), patienceMs)
-    assert.equal(process.exitCode, 0, output())
-  }
 
   const old = await Promise.all([start(), start(), start()])
   for (const instance of old) await visit(instance)
@@ -75,4 +78,29 @@ export async function runExample(bundle: Bundle, store: StoreSettings): Promise<
   }
   for (const instance of next) await visit(instance)
   await Promise.all(next.map(terminate))
+}
+
+/** Runs the only pod of the Deployment with an archive twice, and checks that the visit counter continues. */
+export async function runArchiveExample(bundle: Bundle, store: StoreSettings): Promise<void> {
+  assert.ok(store.kind === 'kubernetes')
+  await using postgres = await PostgresServer.create()
+  await using children = new Children()
+  const [port, memberPort] = await freePorts(2)
+  const original = bundle.programOf(archiveProgram)
+  const lease = `kubernetesLease("orders", ${JSON.stringify({ server: store.server, account: store.account })})`
+  const source = replaceOnce(readFileSync(original, 'utf8'), 'kubernetesLease("orders")', lease)
+  const program = original.replace(/\.mjs$/, '-adapted.mjs')
+  writeFileSync(program, replaceOnce(source, 'port: 7400', `port: ${memberPort}`))
+  const env = { DATABASE_URL: postgres.url(), COORD_SECRET: 'for this test only', POD_IP: '127.0.0.1', PORT: `${port}` }
+
+  const visitNewPod = async (): Promise<number> => {
+    const child = children.add(spawn(process.execPath, [program], { env }))
+    const pod = { process: child, output: outputOf(child), url: `http://127.0.0.1:${port}` }
+    await get(pod, '/ready')
+    const visits = Number(await get(pod, '/'))
+    await terminate(pod)
+    return visits
+  }
+  const [before, after] = [await visitNewPod(), await visitNewPod()]
+  assert.ok(after > before, `the counter went from ${before} to ${after}`)
 }

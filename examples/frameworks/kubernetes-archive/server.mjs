@@ -1,0 +1,48 @@
+// The pod of ../kubernetes-deployment, with an archive in PostgreSQL. See README.md.
+import { createServer } from 'node:http'
+import { joinEnsemble } from 'embedded-coord'
+import { kubernetesLease } from 'embedded-coord/adapters/bootstrap-kubernetes'
+import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
+import { health } from 'embedded-coord/adapters/metrics'
+import pg from 'pg'
+
+const { DATABASE_URL: connectionString, COORD_SECRET: secrets, POD_IP: host, PORT: port = '8080' } = process.env
+
+const pool = new pg.Pool({ connectionString, max: 2, connectionTimeoutMillis: 10_000, query_timeout: 15_000 })
+// Without this listener, a database restart would crash all replicas at once.
+pool.on('error', (error) => console.warn(`an idle PostgreSQL connection failed: ${error.message}`))
+
+const coord = await joinEnsemble({
+  listen: { port: 7400, host },
+  secret: secrets?.split(','),
+  bootstrap: kubernetesLease('orders'),
+  archive: postgresArchive(pool, 'orders'),
+  memoryBudget: 64 * 2 ** 20, // leaves room for a snapshot within 512 MiB
+  waitFor: 'start', // the probes must respond during a restore
+})
+
+const { live, ready } = health(coord)
+const probes = { '/live': live, '/ready': ready }
+
+const server = createServer(async (request, response) => {
+  const probe = probes[request.url]
+  if (probe !== undefined) return probe(request, response)
+  try {
+    // The response waits for the archive, so no number repeats, even after all pods have crashed.
+    const visits = await coord.durably(() => coord.counter('/visits').add(1), { signal: AbortSignal.timeout(10_000) })
+    response.end(`${visits}\n`)
+  } catch (error) {
+    response.writeHead(503).end(`${error.code}\n`)
+  }
+}).listen(Number(port), host)
+
+// Requests keep arriving until every Kubernetes node has learned that this pod is terminating.
+const drainMs = 5000
+process.once('SIGTERM', () => {
+  setTimeout(async () => {
+    server.close()
+    // End the pool last, because the member uploads its remaining writes while it closes.
+    await coord.close({ timeoutMs: 5000 })
+    await pool.end()
+  }, drainMs)
+})
