@@ -1,9 +1,9 @@
 /**
- * Runs the snippets of docs/guides/key-value.md with the real libraries. Two clients of a test ensemble stand for two
+ * Runs the adapters in examples/key-value with the real libraries. Two clients of a test ensemble stand for two
  * processes, and the ensemble's virtual clock controls expiry.
  */
 import assert from 'node:assert/strict'
-import { rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Coord } from '../../../lib/index.ts'
@@ -37,10 +37,11 @@ const imports = `
   export { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler'
 `
 
-function snippets(): string {
-  const section = textOf('docs/guides/key-value.md').split('## Use with other libraries')[1] ?? ''
-  return [...section.matchAll(/^```js\n(.*?)^```$/gms)].map(([, code]) => code).join('\n')
-}
+const snippets = (): string =>
+  readdirSync('examples/key-value')
+    .filter((name) => name.endsWith('.mjs'))
+    .map((name) => textOf(`examples/key-value/${name}`))
+    .join('\n')
 
 interface Stage {
   readonly a: Coord<unknown>
@@ -71,7 +72,7 @@ async function onStage(run: (stage: Stage) => Promise<void>): Promise<void> {
   await running
 }
 
-describe('the snippets of the key-value guide', () => {
+describe('the adapters in examples/key-value', () => {
   let folder: string
   let lib: Untyped
 

@@ -32,11 +32,7 @@ function checkLinks(): void {
     .filter((file) => file.endsWith('.md'))
     .flatMap((page) => linkedFiles(page, textOf(page)).map((target) => ({ page, target })))
   assert.ok(links.length > 100, `found only ${links.length} links`)
-  // The package omits the sources and the pages for contributors, so links to them work only in a checkout.
-  const isSource = (target: string): boolean => /^(?:lib|adapters|test|benchmarks)\/|^CONTRIBUTING/.test(target)
-  const dead = links.filter(
-    ({ target }) => target.startsWith('..') || !existsSync(isSource(target) ? target : join(installed, target)),
-  )
+  const dead = links.filter(({ target }) => target.startsWith('..') || !existsSync(join(installed, target)))
   assert.deepEqual(dead, [])
 }
 

@@ -15,7 +15,13 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   .concat(pagesIn('docs'))
   .concat(
     'lib/README.md',
+    'lib/GLOSSARY.md',
+    'lib/core/lease/README.md',
+    'lib/runtime/archive/README.md',
+    'lib/runtime/grace/README.md',
     'test/README.md',
+    'test/package/README.md',
+    'test/interop/bootstrap-lease/README.md',
     'test/behaviour/semantics/README.md',
     'test/interop/ecosystem/README.md',
     'benchmarks/README.md',
