@@ -1,4 +1,5 @@
 /** Selects the options to pass to the member's thread, and checks that they can be cloned. */
+import { roundDurations } from '../api/options/checks.ts'
 import { type OptionRule, pickOptions } from '../api/options/join-option-scopes.ts'
 import type { JoinOptions } from '../api/options/join-options.ts'
 
@@ -38,7 +39,7 @@ export function withExported(options: JoinOptions, exported: unknown, module: st
     if (name in options)
       throw new TypeError(`${name} is both passed to joinEnsemble and exported by ${module}: remove one of them`)
   }
-  return { ...options, ...exported }
+  return { ...options, ...roundDurations(exported) }
 }
 
 /**

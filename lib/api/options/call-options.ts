@@ -233,7 +233,7 @@ export function checkTtl(mode: CreateMode, ttlMs: unknown): void {
   if (!hasTtl && ttlMs !== undefined) throw new TypeError(`ttlMs applies only to the TTL modes, not to ${mode}`)
   if (!hasTtl) return
   if (!Number.isSafeInteger(ttlMs))
-    throw new TypeError(`ttlMs must be an integer number of milliseconds, not ${textOf(ttlMs)}`)
+    throw new TypeError(`ttlMs must be a positive number of milliseconds, not ${textOf(ttlMs)}`)
   if ((ttlMs as number) < 1 || (ttlMs as number) > ttlMsMax)
     throw new RangeError(`ttlMs must be from 1 to ${ttlMsMax}, not ${String(ttlMs)}`)
 }

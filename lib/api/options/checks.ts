@@ -102,18 +102,36 @@ export function requireFlag(name: string, value: unknown): void {
 /** The maximum duration, one day. A larger value is probably in the wrong unit. */
 const msMax = 86_400_000
 
+/**
+ * Rounds a positive duration up to whole milliseconds, so that nothing expires, starts or times out early. Call it
+ * before a duration is stored or sent. Returns any other value unchanged, for the caller's validation.
+ */
+export function roundMs<T>(value: T): T {
+  return typeof value === 'number' && value > 0 ? (Math.ceil(value) as T) : value
+}
+
+/** Applies `roundMs` to the options whose names end in `Ms`, and to those in `timing`. */
+export function roundDurations<T>(options: T): T {
+  if (!isObject(options)) return options
+  const changes = Object.entries(options).flatMap(([name, value]) => {
+    const rounded = name === 'timing' ? roundDurations(value) : name.endsWith('Ms') ? roundMs(value) : value
+    return Object.is(rounded, value) ? [] : [[name, rounded] as const]
+  })
+  return changes.length === 0 ? options : { ...options, ...Object.fromEntries(changes) }
+}
+
 export function requireMs(name: string, value: unknown, min = 1): void {
   if (value === undefined) return
-  if (typeof value !== 'number' || !Number.isInteger(value))
-    throw new TypeError(`${name} must be an integer number of milliseconds, not ${textOf(value)}`)
-  if (value < min || value > msMax)
+  if (typeof value !== 'number' || !Number.isFinite(value))
+    throw new TypeError(`${name} must be a number of milliseconds, not ${textOf(value)}`)
+  if (roundMs(value) < min || value > msMax)
     throw new RangeError(`${name} must be from ${min} to ${msMax} milliseconds, not ${value}`)
 }
 
 /** Validates a retention period. Unlike other durations, it may exceed one day. */
 export function requireKeptMs(name: string, value: unknown): void {
-  if (value !== undefined && (!Number.isSafeInteger(value) || (value as number) < 1))
-    throw new RangeError(`${name} must be a positive integer number of milliseconds, not ${textOf(value)}`)
+  if (value !== undefined && (!Number.isSafeInteger(roundMs(value)) || (value as number) <= 0))
+    throw new RangeError(`${name} must be a positive number of milliseconds, not ${textOf(value)}`)
 }
 
 export function requireCount(name: string, value: unknown, min = 1): void {

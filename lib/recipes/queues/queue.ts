@@ -12,7 +12,7 @@
  * Each `put` call wakes only one waiting consumer. All parent nodes are container nodes, which the ensemble deletes
  * some time after they become empty.
  */
-import { checkOptions, namesOf, textOf } from '../../api/options/checks.ts'
+import { checkOptions, namesOf, roundMs, textOf } from '../../api/options/checks.ts'
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import {
   consumerContextOf,
@@ -111,7 +111,8 @@ export class Queue<V> {
    */
   async put(value: V, options: PutOptions = {}): Promise<ItemId> {
     checkOptions('put', options, putOptions)
-    const { priority = 0, delayMs = 0, signal } = options
+    const { priority = 0, signal } = options
+    const delayMs = options.delayMs === undefined ? 0 : roundMs(options.delayMs)
     requireWhole('priority', priority, priorityMax)
     requireWhole('delayMs', delayMs, delayMsMax)
     if (options.priority !== undefined && priority !== 0 && !this.#hasPriorities)

@@ -2,7 +2,7 @@
  * The rate limit recipe: a number of permits per key and period, shared by all processes. The state machine grants or
  * denies each call (limit-calls.ts).
  */
-import { checkOptions, isObject, namesOf, requireCount, textOf } from '../../api/options/checks.ts'
+import { checkOptions, isObject, namesOf, requireCount, roundMs, textOf } from '../../api/options/checks.ts'
 import { canDecide } from '../../api/recipe-context.ts'
 import {
   type HandleOptions,
@@ -144,7 +144,8 @@ export class RateLimit {
     const path = below(absolutePath(context, '/limits'), nodeName('the rate limit name', name))
     if (!isObject(options)) throw new TypeError(`rateLimit takes { limit, perMs }, not ${textOf(options)}`)
     checkOptions('rateLimit', options, rateLimitOptions)
-    const { limit, perMs, window = 'sliding' } = options
+    const { limit, window = 'sliding' } = options
+    const perMs = roundMs(options.perMs)
     requireCount('limit', limit)
     requireCount('perMs', perMs)
     if (window !== 'sliding' && window !== 'fixed')

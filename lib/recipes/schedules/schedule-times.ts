@@ -3,7 +3,7 @@
  * into the past it reaches.
  */
 import { Cron } from 'croner'
-import { checkOptions, isObject, textOf } from '../../api/options/checks.ts'
+import { checkOptions, isObject, roundMs, textOf } from '../../api/options/checks.ts'
 import { rejectAwsDialect } from './cron-dialects.ts'
 
 /**
@@ -41,9 +41,9 @@ export function timesOf(times: ScheduleTimes, timeZone: string | undefined): Tim
     throw new TypeError(`a schedule must be a cron expression or { everyMs }, not ${text}: ${remedy}`)
   }
   checkOptions('the times of a schedule', times, ['everyMs'])
-  const { everyMs } = times
+  const everyMs = roundMs(times.everyMs)
   if (!Number.isSafeInteger(everyMs) || everyMs < 1)
-    throw new RangeError(`everyMs must be a positive integer, not ${textOf(everyMs)}`)
+    throw new RangeError(`everyMs must be a positive number, not ${textOf(everyMs)}`)
   return {
     text: `every ${everyMs} ms`,
     next: (after) => (Math.floor(after / everyMs) + 1) * everyMs,

@@ -57,7 +57,7 @@ describe('create modes', () => {
     assert.equal(await coord.create('/t/s-', undefined, sequential), '/t/s-0000000001')
     for (const ttlMs of [0, -1, 2 ** 40])
       await assert.rejects(coord.create('/x', undefined, { mode, ttlMs }), RangeError)
-    for (const ttlMs of [undefined, 1.5, Number.NaN, '1' as never])
+    for (const ttlMs of [undefined, -1.5, Number.NaN, '1' as never])
       await assert.rejects(coord.create('/x', undefined, { mode, ttlMs }), TypeError)
     for (const other of ['persistent', 'ephemeral', 'container'] as const)
       await assert.rejects(coord.create('/x', undefined, { mode: other, ttlMs: 1 }), TypeError)

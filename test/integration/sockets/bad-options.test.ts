@@ -81,7 +81,7 @@ const wrong: readonly (readonly [what: string, options: unknown, text: RegExp, k
   [
     'a timeout that is a string',
     { sessionTimeoutMs: '10s' },
-    /sessionTimeoutMs must be an integer number of milliseconds, not "10s"/,
+    /sessionTimeoutMs must be a number of milliseconds, not "10s"/,
   ],
   ['a timeout of zero', { requestTimeoutMs: 0 }, /requestTimeoutMs must be from 1 to/, RangeError],
   ['a negative timeout', { joinTimeoutMs: -1 }, /joinTimeoutMs must be from 1 to/, RangeError],
@@ -90,9 +90,9 @@ const wrong: readonly (readonly [what: string, options: unknown, text: RegExp, k
   [
     'an infinite timeout',
     { joinTimeoutMs: Number.POSITIVE_INFINITY },
-    /joinTimeoutMs must be (an|a positive) integer number of milliseconds/,
+    /joinTimeoutMs must be a number of milliseconds/,
   ],
-  ['a fractional timeout', { sessionTimeoutMs: 0.5 }, /number of milliseconds, not 0.5/],
+  ['a negative fraction', { crashDelayMs: -0.5 }, /milliseconds, not -0.5/, RangeError],
   [
     'a syncLimitMs that is too short',
     { timing: { syncLimitMs: 100 } },

@@ -300,13 +300,10 @@ describe('coord.schedule()', () => {
     assert.throws(() => schedule('report', nightly, job, { jitter: 5 }), /did you mean 'jitterMs'/)
     assert.throws(
       () => schedule('report', nightly, job, { timeoutMs: '5' }),
-      /timeoutMs must be (an|a positive) integer number of milliseconds/,
+      /timeoutMs must be a number of milliseconds/,
     )
     assert.throws(() => schedule('report', 60_000, job), /write \{ everyMs: 60000 \}/)
-    assert.throws(
-      () => schedule('report', { everyMs: '60000' }, job),
-      /everyMs must be a positive integer, not "60000"/,
-    )
+    assert.throws(() => schedule('report', { everyMs: '60000' }, job), /everyMs must be a positive number, not "60000"/)
     assert.throws(() => schedule('report', { every: 5 }, job), /unknown option 'every'/)
     assert.throws(() => schedule(nightly, job), /the name argument is missing before "0 3 \* \* \*"/)
     assert.throws(() => schedule('report', job, nightly), TypeError)

@@ -94,7 +94,7 @@ const typed: readonly (readonly [what: string, call: (coord: Coord<unknown>) => 
   ['no key', (coord) => coord.claim(undefined as never), /key/],
   ['no key of runOnce', (coord) => coord.runOnce('', nothing), /key.*""/],
   ['options instead of the function', (coord) => coord.runOnce('key', { keptMs: 5 } as never), /function/],
-  ['a time in another unit', (coord) => coord.claim('key', { keptMs: 0.5 }), /keptMs.*0\.5/],
+  ['a negative duration', (coord) => coord.claim('key', { keptMs: -0.5 }), /keptMs.*0\.5/],
   ['a limit without a period', (coord) => coord.rateLimit('l', { limit: 5 } as never), /perMs.*undefined/],
   [
     'no key of a limit',

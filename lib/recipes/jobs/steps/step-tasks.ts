@@ -3,6 +3,7 @@
  * waits for its backoff and becomes due again. Rule 3 of step-runner.ts is implemented by `#settle` and `#fail`.
  */
 
+import { roundMs } from '../../../api/options/checks.ts'
 import { isBudgetError } from '../../../base/budget-error.ts'
 import { DeadlineQueue } from '../../../base/deadline-queue.ts'
 import { CoordError } from '../../../base/errors.ts'
@@ -292,9 +293,9 @@ export class StepTasks {
       if (!task.call.isAwaited && !isTimeout) this.#host.onStepFailed(error, failures)
       return
     }
-    this.#attempts.noteFailure(name, describeStepError(error), Math.round(backoffMs), () => {
+    this.#attempts.noteFailure(name, describeStepError(error), roundMs(backoffMs), () => {
       if (!isTimeout) this.#unreported.set(name, { error, failures })
-      this.#delay(task, Math.round(backoffMs))
+      this.#delay(task, roundMs(backoffMs))
     })
   }
 

@@ -246,7 +246,7 @@ describe('an invalid argument to a job queue', () => {
       [{ group: '' }, TypeError],
       [{ delay: 5 } as never, TypeError],
       [{ delayMs: -1 }, RangeError],
-      [{ delayMs: 0.5 }, RangeError],
+      [{ delayMs: -0.5 }, RangeError],
       [{ keptMs: Number.POSITIVE_INFINITY }, RangeError],
     ]
     for (const [options, error] of wrong) await assert.rejects(jobs.submit(1, options), error, JSON.stringify(options))

@@ -255,7 +255,7 @@ describe('a key-value store', () => {
     await assert.rejects(a.set('k', undefined), /use delete/)
     await assert.rejects(a.set('k', 1, { ifAbsent: true, ifEquals: 1 }), /mutually exclusive/)
     await assert.rejects(a.set('k', 1, { ttl: 5 } as never), /ttlMs/)
-    for (const ttlMs of [0, -1, 0.5, 2 ** 41]) await assert.rejects(a.set('k', 1, { ttlMs }), /ttlMs/)
+    for (const ttlMs of [0, -1, -0.5, 2 ** 41]) await assert.rejects(a.set('k', 1, { ttlMs }), /ttlMs/)
     await assert.rejects(a.add('k', 0.5), /amount/)
   })
 

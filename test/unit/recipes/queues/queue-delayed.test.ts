@@ -133,7 +133,7 @@ describe('queue option validation', () => {
     for (const [name, args] of Object.entries(calls))
       await assert.rejects(async () => queue[name]?.(...args), { name: 'TypeError', message: new RegExp(name) }, name)
     assert.equal(await a.queue('/jobs').size(), 0)
-    for (const delayMs of [-1, Number.NaN, 0.5])
+    for (const delayMs of [-1, Number.NaN, -0.5])
       await assert.rejects(a.queue('/jobs').put('x', { delayMs }), /delayMs must be/)
   })
 })
