@@ -2,6 +2,7 @@
 
 import { checkOptions, namesOf, requireText } from '../../api/options/checks.ts'
 import { isMissingNode, withJson } from '../../api/results.ts'
+import { throwAfterEffect } from '../../base/errors.ts'
 import {
   findNow,
   type HandleOptions,
@@ -106,7 +107,8 @@ export async function requestRelease(
     return isHeld ? holders : undefined
   }
   const holders = (await retryAcrossSessions(context, (session) => findNow(session, holdersNow, signal))) ?? []
-  const requested = await Promise.all(holders.map((holder) => requestReleaseFrom(context, holder, request, signal)))
+  const requests = Promise.all(holders.map((holder) => requestReleaseFrom(context, holder, request, signal)))
+  const requested = await (holders.length > 1 ? requests.catch(throwAfterEffect) : requests)
   return holders.filter((_, index) => requested[index])
 }
 

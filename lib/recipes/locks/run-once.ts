@@ -5,8 +5,10 @@
  * Under `/once/<URI-encoded key>`, a lock selects the process, and the node `done` records success. `done` is created
  * in a transaction that is fenced by the lock, so every later holder of the lock sees it.
  */
+
 import { checkOptions, namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
+import { throwAfterEffect } from '../../base/errors.ts'
 import {
   fromJson,
   type HandleOptions,
@@ -62,8 +64,8 @@ export async function runOnce(
     await run(lock)
     // If the lock was lost, `run` may have returned early and another process may be running it, so do not record
     // success.
-    lock.assertHeld()
-    return noteDone(context, done, lock, keptMs)
+    if (!lock.held) throwAfterEffect(lostError(lock.path))
+    return noteDone(context, done, lock, keptMs).catch(throwAfterEffect)
   }
   return withLock(targetOf(context), `${parent}/lock`, runHere, { signal })
 }

@@ -2,7 +2,7 @@
 
 import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
 import { checkOptions } from '../../api/options/checks.ts'
-import { CoordError } from '../../base/errors.ts'
+import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
   consumerContextOf,
   type HandleOptions,
@@ -140,6 +140,7 @@ export class QueueItem<V> extends Lock {
     if (isUnknown && (await isGone(session, item))) return
     if (!isConflict(error)) throw error
     void releaseClaim(this.#context, this.#paths, this.#claim)
+    if (isUnknown) throwAfterEffect(lostError(this.path, error))
     throw lostError(this.path, error)
   }
 }

@@ -9,7 +9,7 @@
  * An offer that disappears without a receipt was deleted externally, and the producer offers the value again.
  */
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
-import { CoordError } from '../../base/errors.ts'
+import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
   consumerContextOf,
   deleteOwn,
@@ -88,7 +88,9 @@ export class SynchronousQueue<V> {
       void leave()
       // Report any outage as `COORD_CONNECTION_LOSS` (outcome unknown), because a consumer may already have taken the
       // value.
-      throw isOutage(error) ? new CoordError('COORD_CONNECTION_LOSS', error.message, { cause: error }) : error
+      throwAfterEffect(
+        isOutage(error) ? new CoordError('COORD_CONNECTION_LOSS', error.message, { cause: error }) : error,
+      )
     }
   }
 
@@ -165,6 +167,10 @@ export class SynchronousQueue<V> {
       if (isOutage(error) && !error.notApplied) return { error }
       throw error
     }
-    return { value: decodeValue(this.#context.codec, data, path) as V }
+    try {
+      return { value: decodeValue(this.#context.codec, data, path) as V }
+    } catch (error) {
+      throwAfterEffect(error)
+    }
   }
 }
