@@ -208,7 +208,7 @@ export class Held {
     if (!this.#isEnded) callListener(listener, request)
   }
 
-  /** @internal Counts a callback that starts (1) or settles (-1). A lost session waits for its running callbacks. */
+  /** @internal Counts work under this handle that starts (1) or ends (-1). A lost session waits for that work. */
   countCallback(change: 1 | -1): void {
     this.#session.callbacks.running += change
   }
@@ -256,6 +256,8 @@ export class Lock extends Held implements AsyncDisposable {
   #work: Promise<void> | undefined
   /** Whether the release is deferred until the running function has settled. */
   #isLeaving = false
+  /** Whether the application has received the lock and has not released it. */
+  #isInUse = false
 
   /**
    * @internal Wraps the node of a waiter that has acquired the lock. The waiter's `leave` function must delete the
@@ -269,8 +271,22 @@ export class Lock extends Held implements AsyncDisposable {
     // consider its session expired although the session is still alive. Without the deletion, the node would remain and
     // block all waiters.
     this.afterEnd(context.clock, () => {
-      if (!this.#isLeaving) void this.release()
+      // If only the node was lost, a later loss of the session has no reason to wait for this handle.
+      if (session.hasLease) this.setInUse(false)
+      if (!this.#isLeaving) void this.free()
     })
+  }
+
+  /** @internal */
+  override async confirm(signal?: AbortSignal): Promise<boolean> {
+    this.setInUse((await super.confirm(signal)) && this.held)
+    return this.#isInUse
+  }
+
+  /** @internal A lost session keeps its nodes while a lock is in use, so that the next holder does not overlap. */
+  protected setInUse(isInUse: boolean): void {
+    if (isInUse !== this.#isInUse) this.countCallback(isInUse ? 1 : -1)
+    this.#isInUse = isInUse
   }
 
   /**
@@ -329,9 +345,16 @@ export class Lock extends Held implements AsyncDisposable {
 
   /**
    * Releases the lock. Once this resolves, the next process can acquire it. Without a quorum, the lock becomes
-   * available when the session expires. Idempotent, and never rejects.
+   * available when the session expires. Release a lost lock too, once its work has stopped: the next holder otherwise
+   * waits for the session timeout. Idempotent, and never rejects.
    */
   release(): Promise<void> {
+    this.setInUse(false)
+    return this.free()
+  }
+
+  /** @internal Ends ownership, and deletes the node unless its session is lost. */
+  protected free(): Promise<void> {
     if (this.#released === undefined) {
       this.#released = Promise.resolve()
       this.disown()

@@ -13,7 +13,7 @@
 import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { withDeadline } from '../../api/waiting/waiting.ts'
-import { follow } from '../../base/aborts.ts'
+import { follow, whenAborted } from '../../base/aborts.ts'
 import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
@@ -127,6 +127,7 @@ export async function lockAll(
   const parents = [...new Set<string>(paths)].sort()
   if (parents.length === 0) throw new TypeError('lockAll needs at least one path')
   const locks: Lock[] = []
+  const unsubscribes: (() => void)[] = []
   try {
     await bounded(
       context,
@@ -139,7 +140,14 @@ export async function lockAll(
           signal,
           timeoutMs: options.timeoutMs === 0 ? 0 : undefined,
         }
-        for (const path of parents) locks.push(await lock(target, path, perLockOptions))
+        while (locks.length < parents.length) {
+          const next = await lock(target, parents[locks.length] as string, perLockOptions)
+          locks.push(next)
+          // No work runs under these locks yet, so a lost session must not wait for their release.
+          unsubscribes.push(whenAborted(next.signal, () => void next.release()))
+          // Start again if a lock was lost during the wait. Keeping the later locks could deadlock.
+          if (locks.some(({ held }) => !held)) for (const heldLock of locks.splice(0)) void heldLock.release()
+        }
       },
     )
   } catch (error) {
@@ -147,6 +155,7 @@ export async function lockAll(
     for (const heldLock of locks) void heldLock.release()
     throw error
   }
+  for (const unsubscribe of unsubscribes) unsubscribe()
   return new MultiLock(locks)
 }
 

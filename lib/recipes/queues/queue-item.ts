@@ -95,6 +95,7 @@ export class QueueItem<V> extends Lock {
   async done(options?: HandleOptions): Promise<void> {
     checkOptions('done', options, handleOptions)
     throwIfAborted(options?.signal)
+    this.setInUse(false)
     if (this.isReleased) throw lostError(this.path)
     this.#finished ??= this.#finish()
     await untilAborted(this.#finished, options?.signal)
@@ -102,7 +103,12 @@ export class QueueItem<V> extends Lock {
 
   /** Returns the item to the queue for redelivery. Does nothing after `done`. Idempotent. */
   override release(): Promise<void> {
-    return this.#finished?.catch(() => {}) ?? super.release()
+    return super.release()
+  }
+
+  /** @internal */
+  protected override free(): Promise<void> {
+    return this.#finished?.catch(() => {}) ?? super.free()
   }
 
   /** @internal Whether a graceful shutdown must wait for this item, which is true for as long as the item is held. */
