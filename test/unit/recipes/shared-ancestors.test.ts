@@ -1,6 +1,7 @@
 /** The ACL of one recipe protects its own nodes, and does not lock other identities out of the nodes above them. */
 import assert from 'node:assert/strict'
 import { type Client, CREATOR_ALL_ACL, digestId, READ_ACL, type RecipeAcl } from 'embedded-coord'
+import { claim } from 'embedded-coord/recipes'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { codeOf } from '../../support/outcomes.ts'
 
@@ -206,5 +207,14 @@ describe('the ancestors of a recipe with an ACL', () => {
     await payroll.lock('/limits', { acl })
     assert.equal(await codeOf(shop.delete(await shop.create('/limits/node'))), 'COORD_NO_AUTH')
     assert.equal(await codeOf(shop.rateLimit('mails', { limit: 1, perMs: 1000 }).reset('key')), 'COORD_NO_AUTH')
+  })
+})
+
+describe("a namespace's recipeAcl", () => {
+  test('applies to the sessions that the namespace opens', async (payroll, shop) => {
+    const session = await payroll.namespace('/payroll', { recipeAcl: acl }).openSession()
+    await session.addAuth('digest', 'payroll:1')
+    await claim(session, 'bonus')
+    assert.equal(await codeOf(shop.setData('/payroll/claims/bonus', 1)), 'COORD_NO_AUTH')
   })
 })
