@@ -10,7 +10,10 @@ export interface RecipeAcl {
   readonly acl?: readonly AclEntry[] | undefined
 }
 
-/** A namespace that has a `recipeAcl`. Recipes open no node at or below its root further than that ACL. */
+/**
+ * A client or namespace that has a `recipeAcl`. Recipes open no node at or below its root further than that ACL. They
+ * use the nodes that they find, so whoever may create in an ancestor could plant a queue or a finished `runOnce`.
+ */
 export interface ProtectedNamespace {
   /** The root and the ACL of the outermost such namespace. `acl` is that of the innermost. */
   readonly root: string

@@ -72,6 +72,7 @@ export function unshareNamespace(
   session: RecipeSession,
 ): Promise<unknown> | undefined {
   if (protectedNamespace === undefined || isPermitted(protectedNamespace.rootAcl, 'c', noIdentities)) return undefined
+  if (protectedNamespace.root === '') return undefined
   return unshare(session, protectedNamespace.root, (acl) => {
     const own = withoutCreators(acl)
     const isOpen = own !== acl && isPermitted(acl, 'c', noIdentities)

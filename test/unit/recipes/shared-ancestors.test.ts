@@ -1,6 +1,6 @@
 /** The ACL of one recipe protects its own nodes, and does not lock other identities out of the nodes above them. */
 import assert from 'node:assert/strict'
-import { type Client, CREATOR_ALL_ACL, digestId, READ_ACL, type RecipeAcl } from 'embedded-coord'
+import { type Client, CREATOR_ALL_ACL, digestId, joinEnsemble, READ_ACL, type RecipeAcl } from 'embedded-coord'
 import { claim } from 'embedded-coord/recipes'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { codeOf } from '../../support/outcomes.ts'
@@ -46,8 +46,7 @@ const recipes: Record<string, (client: Client, name: string, options?: RecipeAcl
     await client.jobs(name, options).work(() => 1)
     await (await client.jobs(name, options).submit(1)).result()
   },
-  services: (client, name, options) =>
-    client.namespace('/', { recipeAcl: options?.acl }).services.register(name, { address: 'localhost', port: 1 }),
+  services: (client, name) => client.services.register(name, { address: 'localhost', port: 1 }),
 }
 
 async function pathsBelow(client: Client, path: string): Promise<string[]> {
@@ -80,7 +79,8 @@ function test(title: string, run: (payroll: Client, shop: Client) => Promise<voi
 }
 
 describe('the ancestors of a recipe with an ACL', () => {
-  for (const [recipe, use] of Object.entries(recipes))
+  // Service discovery has no `acl` option.
+  for (const [recipe, use] of Object.entries(recipes).filter(([name]) => name !== 'services'))
     test(`admit another identity's ${recipe}, and grant it nothing else`, async (payroll, shop) => {
       await use(payroll, 'salaries', { acl })
       for (const path of await sharedPaths(payroll)) assert.doesNotMatch(path, /salaries/)
@@ -216,5 +216,39 @@ describe("a namespace's recipeAcl", () => {
     await session.addAuth('digest', 'payroll:1')
     await claim(session, 'bonus')
     assert.equal(await codeOf(shop.setData('/payroll/claims/bonus', 1)), 'COORD_NO_AUTH')
+  })
+})
+
+describe("a whole client's recipeAcl", () => {
+  const protect = (client: Client): Client => client.namespace('/', { recipeAcl: acl })
+
+  for (const [recipe, use] of Object.entries(recipes))
+    test(`shares no ancestor of a ${recipe}`, async (payroll) => {
+      await use(protect(payroll), 'salaries')
+      assert.deepEqual(await sharedPaths(payroll), [])
+    })
+
+  it('keeps another identity from planting a queue or a key', async () => {
+    await using coord = await joinEnsemble({ recipeAcl: acl, valueEncoding: 'json' })
+    await coord.addAuth('digest', 'payroll:1')
+    for (const recipe of ['jobs', 'claim', 'runOnce']) await recipes[recipe]?.(coord, 'first')
+    const stranger = await coord.openSession()
+    for (const path of ['/jobs/second', '/claims/second', '/once/second'])
+      await assert.rejects(stranger.create(path), { code: 'COORD_NO_AUTH', path })
+  })
+
+  test('can be added to a service with existing queues', async (payroll) => {
+    const job = await payroll.jobs('salaries').submit(1)
+    await protect(payroll)
+      .jobs('salaries')
+      .work(() => 'paid')
+    assert.equal(await job.result(), 'paid')
+  })
+
+  test('leaves an ancestor open that the application has created', async (payroll, shop) => {
+    await payroll.create('/jobs')
+    await protect(payroll).jobs('salaries').submit(1)
+    await protect(shop).jobs('mails').submit(1)
+    assert.equal(await codeOf(shop.jobs('salaries').submit(1)), 'COORD_NO_AUTH')
   })
 })
