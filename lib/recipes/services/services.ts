@@ -6,7 +6,6 @@
 import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
-  fromJson,
   type HandleOptions,
   handleOptions,
   isOutage,
@@ -19,13 +18,8 @@ import { absolutePath, below, nodeName } from '../common/paths.ts'
 import { PersistentEphemeral } from '../common/persistent-ephemeral.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
-import {
-  checkDescription,
-  instanceOf,
-  type ServiceDescription,
-  type ServiceUrl,
-  withAddress,
-} from './service-instance.ts'
+import { drainsIn, withDrains } from './drains.ts'
+import { checkDescription, type ServiceDescription, type ServiceUrl, withAddress } from './service-instance.ts'
 import { ServiceView, type WatchServiceOptions, watchOptions } from './service-view.ts'
 
 export type { ServiceDescription, ServiceInstance, ServiceUrl } from './service-instance.ts'
@@ -87,9 +81,9 @@ export class Registration implements AsyncDisposable {
     this.id = context.uniqueName()
     this.#owner = processOf(context)
     this.#description = description
-    // Preserve the `draining` flag, which an operator may have set.
+    // Preserve an operator's drain.
     const succeed = (data: Uint8Array | undefined, before: Uint8Array | undefined): Uint8Array | undefined =>
-      instanceOf(this.id, before)?.draining === true ? toJson({ ...Object(fromJson(data)), draining: true }) : data
+      withDrains(data, { operator: drainsIn(before).operator })
     this.#presence = new PersistentEphemeral(context, below(path, this.id), this.#encoded(), succeed)
   }
 
@@ -117,20 +111,39 @@ export class Registration implements AsyncDisposable {
       await this.#presence.update(this.#encoded(), options.signal)
     } catch (error) {
       // Roll back the local description if the ensemble rejected the update.
-      const isRejected = error instanceof CoordError && !isOutage(error)
-      if (isRejected && this.#description === description) this.#description = before
+      if (isRejected(error) && this.#description === description) this.#description = before
       throw error
     }
   }
 
   /**
    * Marks the instance as draining, so that consumers stop picking it and in-flight requests can finish before
-   * `close()`. Resolves once the change is visible to consumers.
+   * `close()`. Resolves once the change is visible to consumers. `resume()` ends the drain.
    */
   async drain(options: HandleOptions = {}): Promise<void> {
     checkOptions('registration.drain', options, handleOptions)
-    this.#draining = true
-    await this.#presence.update(this.#encoded(), options.signal)
+    await this.#setDraining(true, options.signal)
+  }
+
+  /**
+   * Ends the drain that `drain()` began, so that consumers pick the instance again. An operator's drain stays in
+   * effect. Resolves once the change is visible to consumers.
+   */
+  async resume(options: HandleOptions = {}): Promise<void> {
+    checkOptions('registration.resume', options, handleOptions)
+    await this.#setDraining(false, options.signal)
+  }
+
+  async #setDraining(draining: boolean, signal: AbortSignal | undefined): Promise<void> {
+    const before = this.#draining
+    this.#draining = draining
+    try {
+      await this.#presence.update(this.#encoded(), signal)
+    } catch (error) {
+      // A later `update` must not apply a rejected resume.
+      if (isRejected(error)) this.#draining ||= before
+      throw error
+    }
   }
 
   /** Deregisters the instance. Idempotent. */
@@ -143,6 +156,8 @@ export class Registration implements AsyncDisposable {
   }
 
   #encoded(): Uint8Array {
-    return toJson({ ...this.#description, draining: this.#draining, owner: this.#owner })
+    return withDrains(toJson({ ...this.#description, owner: this.#owner }), { application: this.#draining })
   }
 }
+
+const isRejected = (error: unknown): boolean => error instanceof CoordError && !isOutage(error)

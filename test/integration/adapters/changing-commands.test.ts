@@ -133,6 +133,11 @@ const table: Readonly<Record<string, Row>> = {
     valid: 'services /services/billing drain <instance>',
     wrongState: ['services /services/billing drain <instance>', 'alreadyApplied', /already draining/],
   },
+  'services NAME resume ID': {
+    unknown: ['services /services/billing resume <instance>x', 'notFound', /no instance .*did you mean/],
+    valid: 'services /services/billing resume <instance>',
+    wrongState: ['services /services/billing resume <unhealthy>', 'rejected', /until its application calls resume/],
+  },
   'config PATH rollback REVISION': {
     unknown: ['config /flags rollback 0', 'notFound', /did you mean "\/shop\/flags"/],
     valid: 'config /shop/flags rollback 0',
@@ -164,6 +169,7 @@ const workActions: Readonly<Record<string, string>> = {
   'workers cancel': 'cancelTask',
   'workers drain': 'drainWorker',
   'services drain': 'drainInstance',
+  'services resume': 'resumeInstance',
   'config rollback': 'rollBack',
 }
 
@@ -286,6 +292,9 @@ describe('a mutating CLI command', () => {
     await until('the task runs', () => isRunning)
     await apply('workers /pictures drain <worker>')
 
+    const unhealthy = await coord.services.register('billing', { address: 'unhealthy', port: 1 })
+    await unhealthy.drain()
+    ids.set('unhealthy', unhealthy.id)
     ids.set('instance', (await coord.services.register('billing', { address: '127.0.0.1', port: 1 })).id)
     await apply('services billing drain <instance>')
   })

@@ -1,0 +1,32 @@
+/**
+ * The drain state in the record of a service instance. The application and an operator drain independently, and the
+ * instance is picked again only when both have resumed it. Consumers read only the combined flag, `draining`.
+ */
+import { isObject } from '../../api/options/checks.ts'
+import { fromJson, toJson } from '../common/context.ts'
+
+export interface Drains {
+  readonly application: boolean
+  readonly operator: boolean
+}
+
+function fieldsOf(data: Uint8Array | undefined): Readonly<Record<string, unknown>> {
+  const stored = fromJson(data)
+  return isObject(stored) ? stored : {}
+}
+
+export function drainsIn(data: Uint8Array | undefined): Drains {
+  const { draining, drainedBy } = fieldsOf(data)
+  if (draining !== true) return { application: false, operator: false }
+  // Up to release 0.5.0, applications omit `drainedBy`, and operators leave it unchanged. A drain of unknown origin
+  // counts as the application's, because the instance may be shutting down.
+  if (!isObject(drainedBy)) return { application: true, operator: false }
+  const application = drainedBy['application'] === true
+  return { application, operator: drainedBy['operator'] === true || !application }
+}
+
+/** Returns an instance's record with the given drains set or cleared. */
+export function withDrains(data: Uint8Array | undefined, changes: Partial<Drains>): Uint8Array {
+  const drainedBy = { ...drainsIn(data), ...changes }
+  return toJson({ ...fieldsOf(data), draining: drainedBy.application || drainedBy.operator, drainedBy })
+}
