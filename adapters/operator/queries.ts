@@ -93,6 +93,7 @@ const walks: Readonly<Record<string, Walk>> = {
       ? backend.callOperator('jobs')
       : backend.callOperator('jobsNamed', name, { ...partOf(query), ...shownOf(backend, shortLength) })
   },
+  usage: ({ callOperator }, query) => callOperator('usage', textOf(query, 'path'), { limit: limitOf(query) }),
   changes: ({ callOperator }) => callOperator('recentChanges'),
 }
 

@@ -10,6 +10,7 @@ import { History } from './history.ts'
 import { html } from './html.ts'
 import { Process, View } from './section.ts'
 import { change, fetchQueryJson, type Polled, ServerError, usePolled } from './server.ts'
+import { Sizes } from './usage.ts'
 import { Value } from './value.ts'
 
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/'
@@ -156,6 +157,7 @@ function Node({ path, node: { value: node, error, refresh } }: NodeProps): Compo
     ${values && !hasData && html`<p class="soft">This node has no value.</p>`}
     ${values && hasData && html`<${Value} path=${path} change=${stat.mzxid} onChange=${refresh} />`}
     <dl class="stat">${facts.map(([name, fact]) => html`<div><dt>${name}</dt><dd>${fact}</dd></div>`)}</dl>
+    ${stat.numChildren > 0 && html`<${Sizes} path=${path} />`}
     ${values && html`<${History} path=${path} change=${stat.mzxid} onChange=${refresh} />`}
   </div>`
 }

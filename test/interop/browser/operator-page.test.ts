@@ -66,6 +66,18 @@ describe('the dashboard in Chromium', () => {
     await page.until(`${row('0x')}.includes('/singleton/mailer')`)
   })
 
+  it('measures the subtrees of a node on request, largest first', async () => {
+    await open('/')
+    await page.until(includes('.sizes', 'Measure subtrees'))
+    assert.equal(await page.evaluate("document.querySelectorAll('.sizes tr').length"), 0)
+    await page.evaluate(press('Measure subtrees'))
+    await untilMatches(/^\/orders\s+[\d.]+ [KM]iB\s+100,001/, "document.querySelector('.sizes tbody tr')?.innerText")
+    await page.evaluate(`document.querySelector('.sizes a[href="#/config"]').click()`)
+    await page.until("document.querySelector('.sizes')?.innerText.trim() === 'Measure subtrees'")
+    await page.evaluate(press('Measure subtrees'))
+    await page.until(`${row('/config/html')} === '/config/html ${'html'.length + markup.length} bytes 1'`)
+  })
+
   it('has one h1 heading and uniquely named buttons in each view', async () => {
     for (const view of ['', 'locks', 'sessions', 'tree', 'events']) {
       await open(view)
