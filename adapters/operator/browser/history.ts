@@ -67,7 +67,8 @@ function valueBefore({ before, was }: ChangeView): string {
 
 const reverting = (path: string, record: ChangeView, onChange: () => void): Action => ({
   title: `Revert ${path}?`,
-  text: html`This restores the value from before the change at ${clock(record.at)}: <span class="mono">${valueBefore(record)}</span>`,
+  text: html`This restores the value from before the change at ${clock(record.at)}: <span class="mono">${valueBefore(record)}</span>
+    ${record.recursive && html`<br />The deleted children are not restored. Restore them from a backup with <span class="mono">embedded-coord import</span>.`}`,
   command: ['revert', path, `${record.number}`],
   verb: 'Revert',
   of: `the change of ${clock(record.at)}`,

@@ -17,6 +17,8 @@ export interface StoredRevision extends Author {
   readonly was?: Missing | undefined
   /** Whether this revision records a node deletion by an operator. Undefined in records written by older releases. */
   readonly deleted?: boolean | undefined
+  /** True if that deletion also deleted descendants, which the record does not retain. */
+  readonly recursive?: boolean | undefined
 }
 
 /** Why a previous value is missing. `absent`: the node did not exist. `cut`: the value was too large to keep. */
@@ -30,9 +32,9 @@ export type Missing = 'absent' | 'cut'
 const notePrefix = '.note='
 const textLengthMax = 200
 
-export function revisionRecord({ before, was, deleted, ...author }: StoredRevision): Uint8Array {
+export function revisionRecord({ before, was, deleted, recursive, ...author }: StoredRevision): Uint8Array {
   const cut = (text: string | undefined): string | undefined => text?.slice(0, textLengthMax).toWellFormed()
-  const note = { by: cut(author.by), reason: cut(author.reason), was, deleted }
+  const note = { by: cut(author.by), reason: cut(author.reason), was, deleted, recursive }
   const key = notePrefix + encodeURIComponent(JSON.stringify(note))
   return toJson(stored(new Map([...before, [key, undefined]])))
 }
@@ -42,6 +44,7 @@ const noteShape: Shape = object<Omit<StoredRevision, 'before'>>({
   reason: optional(text(textLengthMax)),
   was: optional(oneOf('absent', 'cut')),
   deleted: optional(boolean),
+  recursive: optional(boolean),
 })
 
 /** Decodes a revision record. Returns undefined if the data is not a valid record. */
@@ -55,6 +58,6 @@ export function revisionIn(data: Uint8Array | undefined): StoredRevision | undef
     if (key.startsWith(notePrefix))
       note = recordIn(new TextEncoder().encode(decodedName(key.slice(notePrefix.length))), noteShape) ?? {}
   }
-  const { by, reason, was, deleted } = note
-  return { before, by: nameIn(by), reason, was, deleted }
+  const { by, reason, was, deleted, recursive } = note
+  return { before, by: nameIn(by), reason, was, deleted, recursive }
 }

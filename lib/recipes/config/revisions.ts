@@ -236,12 +236,12 @@ export class Revisions {
   async recording(
     session: RecipeSession,
     before: Values,
-    { signal, by, reason, was, deleted }: PublishOptions & Pick<StoredRevision, 'by' | 'was' | 'deleted'>,
+    { signal, by, reason, was, deleted, recursive }: PublishOptions & Omit<StoredRevision, 'before'>,
   ): Promise<readonly [Extract<Operation, { type: 'create' }>, ...Operation[]]> {
     await this.#ensureHistory(session, signal)
     const records = await this.records(session, signal)
     const { memberName = 'a client', pid } = this.#context
-    const data = revisionRecord({ before, by: by ?? `${memberName} (pid ${pid})`, reason, was, deleted })
+    const data = revisionRecord({ before, by: by ?? `${memberName} (pid ${pid})`, reason, was, deleted, recursive })
     const old = records.slice(0, Math.max(0, records.length + 1 - this.#kept))
     return [
       { type: 'create', path: `${this.#history}/r-`, data, mode: 'persistent-sequential' },
