@@ -17,7 +17,11 @@ export class Fleet {
     this.processes = processes
   }
 
-  static async create(names: readonly string[]): Promise<Fleet> {
+  /** Prepares one process of `program` for each name. */
+  static async create(
+    names: readonly string[],
+    program: URL = new URL('../service.ts', import.meta.url),
+  ): Promise<Fleet> {
     const ports = await freePorts(names.length)
     const env = {
       PEERS: ports.map((port) => `ws://127.0.0.1:${port}/embedded-coord`).join(),
@@ -26,7 +30,9 @@ export class Fleet {
     const fleet: Fleet = new Fleet(
       names.map(
         (name, index) =>
-          new FleetProcess(name, ports[index] as number, env, (ended, how) => fleet.onUnexpectedEnd(ended, how)),
+          new FleetProcess(program, name, ports[index] as number, env, (ended, how) =>
+            fleet.onUnexpectedEnd(ended, how),
+          ),
       ),
     )
     return fleet
@@ -50,6 +56,7 @@ export class Fleet {
 export class FleetProcess {
   readonly name: string
   readonly url: string
+  readonly #program: URL
   readonly #env: Readonly<Record<string, string>>
   readonly #onUnexpectedEnd: (ended: FleetProcess, how: string) => void
   #child: ChildProcess | undefined
@@ -58,11 +65,13 @@ export class FleetProcess {
   #output = ''
 
   constructor(
+    program: URL,
     name: string,
     port: number,
     env: Readonly<Record<string, string>>,
     onUnexpectedEnd: (ended: FleetProcess, how: string) => void,
   ) {
+    this.#program = program
     this.name = name
     this.url = `http://127.0.0.1:${port}`
     this.#env = { ...env, NAME: name, PORT: `${port}` }
@@ -80,7 +89,7 @@ export class FleetProcess {
 
   start(): void {
     const withRunner = new URL('with-runner.ts', import.meta.url).href
-    const args = ['--import', 'tsx', '--import', withRunner, fileOf('../service.ts')]
+    const args = ['--import', 'tsx', '--import', withRunner, fileURLToPath(this.#program)]
     const child = spawn(process.execPath, args, {
       // tsx resolves `embedded-coord` through the tsconfig.json in this directory.
       cwd: fileOf('../../..'),

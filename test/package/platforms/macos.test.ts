@@ -1,5 +1,5 @@
 /**
- * Runs the README's programs, `npm start` and the platform-dependent tests under simulated macOS (imitation.cjs).
+ * Runs the README's programs, the take-over demo and the platform-dependent tests under simulated macOS (imitation.cjs).
  * .github/workflows/platforms.yml runs them on a real Mac.
  */
 import assert from 'node:assert/strict'
@@ -52,7 +52,7 @@ describe('the package on simulated macOS', () => {
     }
   })
 
-  it('runs the npm start demo successfully', async () => {
+  it('runs the take-over demo successfully', async () => {
     const { code, output } = await ended(start(['--import', 'tsx', 'examples/take-over/run.ts'], '.'))
     assert.equal(code, 0, output)
   })

@@ -81,7 +81,7 @@ describe('the package on Windows, under Wine', () => {
         assert.deepEqual(listBuild(home('checkout')), listBuild(home('my app/node_modules/embedded-coord')))
       })
 
-      if (isFull) it('runs the npm start demo', () => void run('checkout', tsx, 'examples/take-over/run.ts'))
+      if (isFull) it('runs the take-over demo', () => void run('checkout', tsx, 'examples/take-over/run.ts'))
 
       for (const title of isFull ? Object.keys(checks) : essentialChecks)
         it(title, () => assert.match(run('my app', 'windows-checks.mjs', title), /^passed$/m))

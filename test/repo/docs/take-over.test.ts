@@ -1,5 +1,5 @@
 /**
- * `npm start` demonstrates the README's first program. test/package/tarball/first-steps.test.ts and a CI step run it.
+ * examples/take-over demonstrates the README's first program, which test/package/tarball/first-steps.test.ts runs.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { animationOf } from '../../../examples/take-over/animation.ts'
 import { root } from './pages.ts'
 import { readmePrograms } from './together.ts'
 
-describe('the npm start demo', () => {
+describe('the take-over demo', () => {
   it("runs the same code as the README's first program @slow", () => {
     const program = readFileSync(join(root, 'examples/take-over/mailer.mjs'), 'utf8')
     assert.equal(program, readmePrograms[0]?.code)
