@@ -1,7 +1,7 @@
 /** Converts a failed call result into a CoordError with the code, the namespace-relative path and a hint. */
 
 import { budgetError } from '../../base/budget-error.ts'
-import { CoordError, type ErrorCode, errorCodes } from '../../base/errors.ts'
+import { CoordError, type ErrorCode, errorCodes, throwAfterEffect } from '../../base/errors.ts'
 import type { ErrorResult, Operation } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
 import type { CallResult, NodeRead, ReadOperation } from '../../ports/session-link.ts'
@@ -29,7 +29,10 @@ export function throwIfError(result: CallResult, strip: (path: string) => string
   // This code also reports a timeout or a lost session while there is a quorum. The reason names the cause.
   const text = result.code === 'COORD_NO_QUORUM' ? 'the request was not served' : errorCodes[result.code].text
   const message = reason === undefined ? undefined : `${text}: ${reason}`
-  throw withDeeperStack(() => new CoordError(result.code, message, { path, index, results }))
+  const error = withDeeperStack(() => new CoordError(result.code, message, { path, index, results }))
+  // On ZooKeeper's servers, a recursive delete takes several transactions.
+  if ('isPartial' in result && result.isPartial === true) throwAfterEffect(error)
+  throw error
 }
 
 function pathsIn(operation: FailedOperation | undefined): readonly string[] {

@@ -37,6 +37,19 @@ async function fireNext(clock: ManualClock, through = Number.MAX_VALUE): Promise
 const entropy = new SystemEntropy()
 
 describe('connectZooKeeper against the gateway', () => {
+  it('reports a failed recursive delete as not applied only if it has deleted nothing', async () => {
+    await using coord = await joinEnsemble()
+    const gateway = await serveZooKeeper(coord, { port: 0 })
+    await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`)
+    await coord.create('/app', undefined, { acl: [{ scheme: 'world', id: 'anyone', permissions: 'cr' }] })
+    await coord.create('/app/a')
+    await coord.multi(Array.from({ length: 600 }, (_, index) => ({ type: 'create', path: `/app/a/${index}` }) as const))
+    for (const notApplied of [false, true]) {
+      await assert.rejects(client.delete('/app/a', { recursive: true }), { code: 'COORD_NO_AUTH', notApplied })
+      assert.equal(await coord.getAllChildrenNumber('/app/a'), 100)
+    }
+  })
+
   it('keeps its session and watches when it fails over to another gateway', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
     const gateways = [await serveZooKeeper(coord, { port: 0 }), await serveZooKeeper(coord, { port: 0 })]
