@@ -7,7 +7,7 @@ export function secondaryStorage(coord) {
   )
   const storeOf = (key) => (key.startsWith('verification:') ? verifications : sessions)
   const hash = (key) => createHash('sha256').update(key).digest('base64url')
-  const expiry = (seconds) => ({ ttlMs: seconds ? Math.ceil(seconds * 1000) : undefined })
+  const expiry = (seconds) => ({ ttlMs: seconds ? seconds * 1000 : undefined })
   return {
     get: async (key) => (await storeOf(key).get(hash(key))) ?? null,
     getAndDelete: async (key) => (await storeOf(key).delete(hash(key))) ?? null,

@@ -8,7 +8,7 @@ export function keyvStore(coord) {
     namespace: undefined, // set by Keyv
     get: async (key) => store().get(key),
     has: async (key) => (await store().get(key)) !== undefined,
-    set: async (key, value, ttl) => store().set(key, value, { ttlMs: ttl > 0 ? Math.ceil(ttl) : undefined }),
+    set: async (key, value, ttl) => store().set(key, value, { ttlMs: ttl > 0 ? ttl : undefined }),
     delete: async (key) => (await store().delete(key)) !== undefined,
     clear: async () => store().clear(),
     hasMany: async (keys) => Promise.all(keys.map(adapter.has)),

@@ -7,7 +7,7 @@ const coordDriver = defineDriver(({ store }) => {
     name: 'embedded-coord',
     hasItem: async (key) => (await store.get(key)) !== undefined,
     getItem: async (key) => (await store.get(key)) ?? null,
-    setItem: (key, value, { ttl } = {}) => store.set(key, value, { ttlMs: ttl ? Math.ceil(ttl * 1000) : undefined }),
+    setItem: (key, value, { ttl } = {}) => store.set(key, value, { ttlMs: ttl ? ttl * 1000 : undefined }),
     removeItem: (key) => store.delete(key),
     getKeys: keysBelow,
     clear: async (base) =>
