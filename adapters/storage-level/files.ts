@@ -2,6 +2,8 @@
 import { type BigIntStats, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { otherStoreRemedy } from '../../lib/base/ensemble-text.ts'
+import { emitWarning } from '../../lib/base/warnings.ts'
 import { mayCacheAttributes, revalidate } from '../storage-shared/attribute-cache.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 
@@ -13,6 +15,13 @@ export async function requireCompleteDatabase(directory: string): Promise<void> 
   const files = await readdir(directory)
   if (!files.includes('CURRENT')) {
     if (files.some(holdsData)) throw new StoreFault('its file CURRENT is missing')
+    // This is not an error, because a member of an ensemble copies the data from the others.
+    if (files.some((file) => /^(?:journal|host)-\d+$/.test(file)))
+      emitWarning(
+        'COORD_WARN_STORE',
+        `LevelDB starts empty in ${directory}, and ignores the data that FileStorage or the share option has stored there`,
+        `A member with peers copies the data from them. Otherwise, ${otherStoreRemedy}.`,
+      )
     return
   }
   const manifest = await currentManifest(directory)

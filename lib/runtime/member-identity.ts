@@ -25,7 +25,7 @@ export function identityFrom({ values }: StoredState, options: MemberOptions, ad
   if (givenName !== undefined && owner !== undefined && owner !== givenName) {
     throw new CoordError(
       'COORD_STORE_FOREIGN',
-      `the store belongs to the member '${owner}', not to '${givenName}': give each member its own directory`,
+      `the store belongs to the member '${owner}', not to '${givenName}': give each member its own directory. If this is the same member, set name to '${owner}' again to keep its data. To rename it, export a snapshot under the old name, and start in a new directory: with restoreFrom if it runs alone, and otherwise after leave()`,
     )
   }
   const id = storage.durable ? textOf(values.get('id')) : undefined

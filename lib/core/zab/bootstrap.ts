@@ -27,6 +27,7 @@ import { ConfigurationHistory } from './configuration-history.ts'
 import { isElectable } from './election.ts'
 import { type Epochs, foundedConfigurations, type MembershipState } from './membership-state.ts'
 import type { MessageOf, Preparation } from './message.ts'
+import { hasExpectedFounders, rankEnsembles } from './other-ensembles.ts'
 import type { PersistPurpose } from './output.ts'
 import { becomeBlank, isFounder, isWithoutQuorum, join, remember, resetElectionState } from './presence.ts'
 import { conflictsWithRestore, isSameSnapshot, restoredOf } from './restoring.ts'
@@ -61,11 +62,12 @@ export function progressOutside(zab: Zab, outside: Outside): void {
  */
 function joinExistingEnsemble(zab: Zab): boolean {
   const { preparation } = zab.membershipState
-  for (const { presence } of zab.links.values()) {
-    if (presence === undefined || (presence.state !== 'founded' && presence.state !== 'member')) continue
+  for (const presence of rankEnsembles(zab)) {
     // Join only the ensemble that is recorded in the bootstrap lease. A peer address read from the lease may be stale,
     // and may now belong to a member of another ensemble that uses the same secret.
     if (zab.lease !== undefined && presence.cluster !== zab.lease.joinable) continue
+    const mayBeStray = presence.state === 'member' && !hasExpectedFounders(zab, presence)
+    if (mayBeStray && zab.awaitsPeers === 'toJoin') return true
     if (conflictsWithRestore(zab, presence)) return true
     if (preparation?.cluster === presence.cluster) {
       // This member agreed to bootstrap an ensemble, and the peer reports that this ensemble now exists. That is

@@ -79,6 +79,7 @@ function notificationOf(zab: Zab, role: Exclude<Role, { name: 'outside' }>): Mes
  */
 export function isElectable(zab: Zab): boolean {
   if (mustDeferCandidacy(zab)) return false
+  if (zab.awaitsPeers === 'toServe') return false
   if (zab.lease?.hasAccess === false || zab.lease?.isBackingOff === true) return false
   return (
     zab.isVoter && zab.isDrained && isQuorum(zab.configurations.active, (id) => id === zab.id || isAvailable(zab, id))

@@ -1,0 +1,16 @@
+/** Statements about an ensemble that warnings, the CLI and the dashboard share. */
+
+/** Describes another ensemble that the ensemble `own` has met. */
+export function otherEnsembleText(
+  own: string,
+  { clusterId, addresses }: { readonly clusterId: string; readonly addresses: readonly string[] },
+): string {
+  const verb = addresses.length === 1 ? 'belongs' : 'belong'
+  return `${addresses.join(', ')} ${verb} to another ensemble, ${clusterId}, which shares neither locks nor data with this ensemble, ${own}`
+}
+
+export const otherEnsembleRemedy: string =
+  'Ensembles never merge. If they should be separate, correct the peers or bootstrap option. Otherwise choose the ensemble whose data to keep, stop the members of the other, move their data directories aside, and start them with the same peers or bootstrap option as the rest'
+
+export const otherStoreRemedy: string =
+  'go back to the previous storage or share option, export a snapshot, and start in another directory with restoreFrom'

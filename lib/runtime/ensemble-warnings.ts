@@ -1,0 +1,40 @@
+/** Warns of conditions that endanger an ensemble which is still serving. Each is reported once while it lasts. */
+import { otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
+import type { WarningCode } from '../base/warnings.ts'
+import type { MemberExplanation } from './explanation.ts'
+
+interface Condition {
+  /** Identifies the condition, whose message may change while it lasts. */
+  readonly key: string
+  readonly code: WarningCode
+  readonly message: string
+  /** How long the condition must last to be reported. */
+  readonly afterMs: number
+}
+
+export class EnsembleWarnings {
+  readonly #warn: (message: string, code: WarningCode) => void
+  /** When to report each current condition. Infinite once it has been reported. */
+  #dueAt = new Map<string, number>()
+
+  constructor(warn: (message: string, code: WarningCode) => void) {
+    this.#warn = warn
+  }
+
+  check(cluster: string, explanation: MemberExplanation, now: number): void {
+    const previous = this.#dueAt
+    this.#dueAt = new Map()
+    for (const { key, code, message, afterMs } of conditionsOf(cluster, explanation)) {
+      const dueAt = previous.get(key) ?? now + afterMs
+      this.#dueAt.set(key, now < dueAt ? dueAt : Number.POSITIVE_INFINITY)
+      if (now >= dueAt) this.#warn(message, code)
+    }
+  }
+}
+
+function* conditionsOf(cluster: string, { otherEnsembles = [] }: MemberExplanation): Generator<Condition> {
+  for (const other of otherEnsembles) {
+    const message = `${otherEnsembleText(cluster, other)}. ${otherEnsembleRemedy}`
+    yield { key: `ensemble ${other.clusterId}`, code: 'COORD_WARN_OTHER_ENSEMBLE', message, afterMs: 0 }
+  }
+}
