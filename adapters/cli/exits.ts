@@ -8,6 +8,7 @@ export const exits = {
   noNode: 3,
   badVersion: 4,
   denied: 5,
+  otherEnsemble: 6,
   usage: 64,
   /**
    * Exit codes for failures of `lock` itself. They are chosen to be distinguishable from the usual exit codes of the

@@ -1,0 +1,85 @@
+/** Mistakes in a configuration, with real sockets and stores. deployments/configuration-changes has many more. */
+import assert from 'node:assert/strict'
+import { ClassicLevel } from 'classic-level'
+import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { type Coord, type JoinOptions, joinEnsemble, setWarningHandler } from '../../../lib/index.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { folderFor } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
+import { runCli } from '../adapters/run-cli.ts'
+
+describe('a changed configuration', () => {
+  const opened: Coord<unknown>[] = []
+  let warnings: string[]
+  beforeEach(() => {
+    warnings = []
+    setWarningHandler(({ message, detail }) => warnings.push(`${message} ${detail}`))
+  })
+  afterEach(async () => {
+    await Promise.all(opened.splice(0).map((coord) => coord.close({ timeoutMs: 0 })))
+    setWarningHandler(undefined)
+  })
+  const folder = folderFor('each')
+  const urlOf = (port: number): string => `ws://127.0.0.1:${port}`
+  const store = (): FileStorage => new FileStorage(folder.at('data'))
+
+  async function join(options: JoinOptions): Promise<Coord<unknown>> {
+    const coord = await joinEnsemble({ ...options, valueEncoding: 'json' })
+    opened.push(coord)
+    return coord
+  }
+
+  it('fails `status` beside another ensemble, and other commands use the one at most addresses', async () => {
+    const ports = await freePorts(3)
+    const peers = ports.map(urlOf)
+    const [first, second] = await Promise.all(ports.map((port) => join({ listen: { port }, peers })))
+    await second?.create('/orders', 42)
+    await first?.close()
+    const stray = await join({ listen: { port: ports[0] as number } })
+    await until('the ensembles have met', () => stray.explain().otherEnsembles?.[0]?.addresses.length === 2)
+    const cli = (...words: string[]) => runCli([...words, '--timeout', '50'], { COORD_PEERS: peers.join() })
+    await second?.sync()
+    const { code, out } = await cli('status')
+    assert.equal(code, 6)
+    assert.match(out, new RegExp(`${peers[0]}\\S* belongs to another ensemble, ${stray.member.clusterId}`))
+    assert.equal((await cli('get', '/orders')).out.trim(), '42')
+  })
+
+  it('fails `status` for two ensembles that only the command reaches', async () => {
+    const coords = await Promise.all([0, 0].map((port) => join({ listen: { port } })))
+    const peers = coords.map(({ member }) => member.address).join()
+    const { code, out } = await runCli(['status', '--json', '--timeout', '50', '--peers', peers], {})
+    assert.deepEqual([code, JSON.parse(out).otherEnsembles[0].clusterId], [6, coords[1]?.member.clusterId])
+  })
+
+  for (const kind of ['share', 'discovery'])
+    it(`rejects a member that ran alone, with ${kind}`, async () => {
+      const [port = 0] = await freePorts(1)
+      const peers = [(await join({ listen: { port: 0 } })).member.address]
+      const data = (): JoinOptions => (kind === 'share' ? { share: folder.at('data') } : { storage: store() })
+      await (await join(data())).close()
+      await assert.rejects(join({ ...data(), listen: { port }, peers: kind === 'share' ? peers : async () => peers }), {
+        code: 'COORD_CLUSTER_DIFFERS',
+        message: /Ensembles never merge/,
+      })
+    })
+
+  it('says how to keep the data after a change of the name', async () => {
+    await (await join({ name: 'old', storage: store() })).close()
+    await assert.rejects(join({ name: 'new', storage: store() }), /set name to 'old' again.*restoreFrom/)
+  })
+
+  it('says how to keep the data of FileStorage when LevelDB starts beside it', async () => {
+    await (await join({ storage: store() })).close()
+    await using storage = new ClassicLevel(folder.at('data'))
+    await (await join({ storage })).close()
+    assert.match(warnings.join(), /LevelDB starts empty.*restoreFrom/)
+  })
+
+  it('says how to keep the data of LevelDB when FileStorage rejects its directory', async () => {
+    const storage = new ClassicLevel(folder.at('data'))
+    await (await join({ storage })).close()
+    await storage.close()
+    await assert.rejects(join({ storage: store() }), /unrelated files.*restoreFrom/)
+  })
+})
