@@ -5,15 +5,21 @@
 
 import type { MemberId } from '../../../lib/core/zab/configuration.ts'
 import type { Coord } from '../../../lib/index.ts'
+import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
 import { type KnownIds, mayForget } from './budget.ts'
 import type { HostileTransport } from './hostile-transport.ts'
 import type { Fault, FaultOf } from './plan.ts'
 import type { Recorder } from './recorder.ts'
+import { strayStore } from './strays.ts'
 import { lockFolder } from './wait-queues.ts'
 
 /** The restart delay for a member that failed or could not join. */
 const restartMs = 500
+/** After this long, a leader without a quorum has stepped down, and a quorum has elected a leader. */
+const electionMs = 7_000
+/** How long a situation is kept up while a quorum is demanded. */
+const demandMs = 2_000
 
 export interface Chaos {
   readonly world: World
@@ -38,6 +44,7 @@ export class Faults {
   readonly #leaving = new Set<Machine>()
   /** For machines that are down: the last log entry on the disk, and the member's id. */
   readonly #held = new Map<Machine, { readonly id: MemberId; readonly through: bigint }>()
+  readonly #strayStores = new Map<Fault, DiskImage>()
   #isOver = false
   readonly hits: Map<string, number> = new Map()
 
@@ -46,6 +53,14 @@ export class Faults {
     for (const machine of chaos.machines) {
       machine.disk.onFailed = (reason) => chaos.recorder.note(`${machine.name}: ${reason}`)
     }
+  }
+
+  /** Creates the stores that the faults need. */
+  async prepare(faults: readonly Fault[]): Promise<void> {
+    const { world, founders } = this.#chaos
+    const names = founders.map((_, index) => this.#name(index))
+    for (const fault of faults)
+      if (fault.kind === 'stray') this.#strayStores.set(fault, await strayStore(world.seed, names, fault))
   }
 
   schedule(faults: readonly Fault[]): void {
@@ -76,17 +91,17 @@ export class Faults {
   }
 
   /** Starts a member, and restarts it whenever it fails. */
-  start(machine: Machine): void {
+  start(machine: Machine, peers: readonly string[] = this.#chaos.founders): void {
     if (machine.isUp) return
     this.#keptDown.delete(machine)
-    const { world, recorder, founders } = this.#chaos
+    const { world, recorder } = this.#chaos
     recorder.note(`${machine.name} starts`)
-    const starting = world.start(machine, founders, { waitFor: 'start' })
+    const starting = world.start(machine, peers, { waitFor: 'start' })
     const { process } = machine
     const again = (why: string): void => {
       if (machine.process !== process || process.isDead) return
       recorder.note(`${machine.name} stops by itself: ${why}`)
-      if (/invariant|TypeError|not a function|undefined/.test(why))
+      if (this.hits.has('stray') || /invariant|TypeError|not a function|undefined/.test(why))
         recorder.history.breakdowns.push(`${machine.name}: ${why}`)
       this.#stop(machine, {})
       // Recover as an operator would: wipe the disk and restart the member empty.
@@ -194,6 +209,8 @@ export class Faults {
       case 'wipe':
       case 'bit-flip':
         return this.#damage(fault)
+      case 'stray':
+        return this.#stray(fault)
       case 'join':
         return this.#join(fault)
       case 'expire':
@@ -430,6 +447,57 @@ export class Faults {
     const isDamaged = fault.kind === 'wipe' || machine.disk.flipBit(fault.where)
     this.#later(fault.forMs, () => this.start(machine))
     return isDamaged
+  }
+
+  /** Runs a misconfigured process in the place of a member. The others must serve with it, and after it has stopped. */
+  #stray(fault: FaultOf<'stray'>): boolean {
+    const { world, founders } = this.#chaos
+    const machine = this.#machine(fault.machine)
+    const status = machine.member?.status
+    if (status?.serving !== true || !this.#mayStop(machine)) return false
+    this.#stop(machine, {})
+    this.hit(fault.mistake)
+    const hasPeers = fault.mistake !== 'no peers'
+    const stray = !hasPeers && machine.disk.durable ? machine : world.addMachine(machine.name, hasPeers)
+    if (stray === machine) this.start(machine, [])
+    else {
+      // The others take the member for lost, so it does not count towards the budget of faults.
+      this.#ids.delete(machine)
+      // The number of starts selects the random id of a new member.
+      stray.starts = fault.at
+      stray.disk.restore(this.#strayStores.get(fault) as DiskImage)
+      world.start(stray, hasPeers ? founders : []).catch(() => this.hit('stray rejected'))
+    }
+    this.#later(fault.forMs, () => {
+      this.#demandQuorum(status.cluster, `beside a process with the mistake '${fault.mistake}'`)
+    })
+    this.#later(fault.forMs + demandMs, () => {
+      if (stray === machine) this.#stop(machine, {})
+      else world.crash(stray)
+      this.#demandQuorumWithout([machine], status.cluster)
+    })
+    return true
+  }
+
+  /** Requires that the ensemble serves without the machines that have just stopped, and then starts those again. */
+  #demandQuorumWithout(stopped: readonly Machine[], cluster: string): void {
+    this.#later(electionMs, () => this.#demandQuorum(cluster, `without ${stopped.map(({ name }) => name)}`))
+    for (const machine of stopped) this.#later(electionMs + demandMs, () => this.start(machine))
+  }
+
+  /** Requires that the ensemble has a leader. The short wait allows for a change of the epoch. */
+  #demandQuorum(cluster: string, when: string): void {
+    const { world, machines, recorder } = this.#chaos
+    const running = machines.flatMap(({ isUp, member }) => (isUp && member !== undefined ? [member] : []))
+    const begun = world.now
+    const limitMs = demandMs - 100
+    const poll = (): void => {
+      const tookMs = world.now - begun
+      const isServing = running.some(({ status }) => status?.serving === true && status.cluster === cluster)
+      if (isServing || tookMs > limitMs) recorder.history.demands.push({ what: `a quorum ${when}`, tookMs, limitMs })
+      else world.scheduler.schedule(50, poll)
+    }
+    if (!this.#isOver) poll()
   }
 
   #join({ durable }: FaultOf<'join'>): boolean {

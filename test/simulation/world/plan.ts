@@ -80,6 +80,9 @@ export interface EnsemblePlan {
   }
 }
 
+export const mistakes = ['ran alone', 'no peers', 'restored elsewhere'] as const
+export type Mistake = (typeof mistakes)[number]
+
 /** One union member per kind: the kind determines the other fields. */
 type Kinds<K extends string, F> = K extends unknown ? { readonly at: number; readonly kind: K } & Readonly<F> : never
 
@@ -113,6 +116,8 @@ export type Fault =
   | Kinds<'wipe', { machine: number; forMs: number }>
   /** One bit on the disk flips while the machine is down; `where` in [0, 1). */
   | Kinds<'bit-flip', { machine: number; where: number; forMs: number }>
+  /** A misconfigured process takes the place of the machine's member (strays.ts). */
+  | Kinds<'stray', { machine: number; mistake: Mistake; forMs: number }>
   | Kinds<'join', { durable: boolean }>
   /** Transfers leadership to the most up-to-date member. */
   | Kinds<'transfer', { machine: number }>

@@ -104,7 +104,7 @@ class Run {
         counterLast: ensemble.tight.counterLast,
         mark: (name) => this.#marks.set(name, (this.#marks.get(name) ?? 0) + 1),
       },
-      onMember: (machine, member) => this.recorder.observe(machine, member),
+      onMember: (machine, member) => this.#machines.includes(machine) && this.recorder.observe(machine, member),
     })
     const founders = ensemble.durable.map((durable, index) => this.world.addMachine(names[index] ?? '', durable))
     this.#machines = [...founders, ...observers.map((durable, index) => this.world.addMachine(`o${index}`, durable))]
@@ -137,6 +137,7 @@ class Run {
     if (bytesPerMs !== undefined)
       for (const from of this.#machines)
         for (const to of this.#machines) this.world.network.narrow(from.name, to.name, bytesPerMs)
+    await this.#faults.prepare(faults)
     for (const machine of this.#machines) this.#faults.start(machine)
     this.#faults.schedule(faults)
     for (const one of [...this.#clients, ...this.#holders, ...this.#watchers, ...this.#recipes]) one.start()

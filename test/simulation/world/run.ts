@@ -14,9 +14,9 @@ import { optionsOf } from '../../support/command-line.ts'
 import { added, textOfCounts } from '../core/counts.ts'
 import type { Plan } from './plan.ts'
 import { type Failure, type RunResult, runPlan } from './run-plan.ts'
-import { scenarios } from './scenarios.ts'
+import { mixed, scenarios } from './scenarios.ts'
 import { shrink } from './shrink.ts'
-import { expectedHits, planOf } from './swarm.ts'
+import { expectedHits } from './swarm.ts'
 import { timelineOf } from './timeline.ts'
 
 /** The result of each seed, or `undefined` if it failed. */
@@ -46,7 +46,7 @@ else if (values.share !== undefined) await share(Number(values.share))
 else process.exitCode = await many()
 
 function plansOf(name: string | undefined): (seed: number) => Plan {
-  const found = name === undefined ? planOf : scenarios[name]
+  const found = name === undefined ? mixed : scenarios[name]
   if (found === undefined) throw new Error(`there is no scenario ${name}: ${Object.keys(scenarios).join(', ')}`)
   return found
 }

@@ -5,6 +5,7 @@
 import { Random } from '../../../lib/testing/random.ts'
 import { operatedWorkloads } from './operators/index.ts'
 import type { ClientPlan, Fault, FaultKind, HolderPlan, Operation, Plan, WatcherPlan } from './plan.ts'
+import { strays } from './strays.ts'
 import { drawFault, planOf, recipeNames } from './swarm.ts'
 
 export type Scenario = (seed: number) => Plan
@@ -406,4 +407,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   troubles,
   operators,
   deploys,
+  strays,
 }
+
+/** The plans of `npm run world`. Most are random; the rest have faults that random ones must not be combined with. */
+export const mixed: Scenario = (seed) => (seed % 8 === 7 ? strays : planOf)(seed)

@@ -18,6 +18,7 @@ import type {
   Version,
   WatcherPlan,
 } from './plan.ts'
+import { mistakes } from './plan.ts'
 
 /** Few paths, so that clients conflict often. */
 const paths = ['/a', '/a/x', '/a/y', '/a/y/z', '/b', '/b/x', '/c', '/c/x'] as const
@@ -108,6 +109,11 @@ const kinds: { readonly [K in FaultKind]: { readonly everyMs: number; readonly d
     everyMs: 20_000,
     draw: (random, n) => ({ machine: oneOf(random, n), where: random.random(), forMs: length(random, 2_000) }),
   },
+  // Only in scenarios.
+  stray: {
+    everyMs: Number.POSITIVE_INFINITY,
+    draw: (random, n) => ({ machine: oneOf(random, n), mistake: random.pick(mistakes), forMs: 12_000 }),
+  },
   join: { everyMs: 50_000, draw: (random) => ({ durable: random.chance(0.5) }) },
   expire: { everyMs: 12_000, draw: (random) => ({ client: random.between(0, 9) }) },
 }
@@ -117,6 +123,7 @@ export const faultKinds: readonly FaultKind[] = Object.keys(kinds) as FaultKind[
 /** The faults and fault effects that a large batch of seeds must cover. */
 export const expectedHits: readonly string[] = [
   ...faultKinds.filter((kind) => Number.isFinite(kinds[kind].everyMs)),
+  ...mistakes,
   'frame lost',
   'frame repeated',
   'frame reordered',
