@@ -6,8 +6,10 @@
 import {
   deleteIfExists,
   type HandleOptions,
+  hasCode,
   ignoring,
   type RecipeContext,
+  type RecipeSession,
   retryAcrossSessions,
   signalOf,
   watchUntil,
@@ -29,10 +31,29 @@ export class Barrier {
   async set(options: HandleOptions = {}): Promise<void> {
     const signal = signalOf('barrier.set', options)
     const [parent, name] = [parentOf(this.#path), nameOf(this.#path)]
-    const created = retryAcrossSessions(this.#context, (session) =>
-      createIn(this.#context, session, parent, name, undefined, { signal }),
-    )
-    await created.catch(ignoring('COORD_NODE_EXISTS'))
+    await retryAcrossSessions(this.#context, async (session) => {
+      for (;;) {
+        const created = createIn(this.#context, session, parent, name, undefined, { signal })
+        if ((await created.catch(ignoring('COORD_NODE_EXISTS'))) !== undefined) return
+        try {
+          return await this.#keepNode(session, signal)
+        } catch (error) {
+          if (!hasCode(error, 'COORD_NO_NODE', 'COORD_BAD_VERSION')) throw error
+        }
+      }
+    })
+  }
+
+  /**
+   * Keeps the node if another recipe has created it as a parent, whose deletion would open the barrier. Setting the
+   * same ACL again does that without changing the node's value.
+   */
+  async #keepNode(session: RecipeSession, signal: AbortSignal | undefined): Promise<void> {
+    // The mode is unknown on ZooKeeper, and to a client that may only create nodes.
+    const found = await session.getMode(this.#path, { signal }).catch(ignoring('COORD_UNIMPLEMENTED', 'COORD_NO_AUTH'))
+    if (found?.mode !== 'container') return
+    const { acl, stat } = await session.getAcl(this.#path, { signal })
+    await session.setAcl(this.#path, acl, { version: stat.aversion, signal })
   }
 
   /** Opens the barrier and releases all waiting processes. Does nothing if it is already open. */

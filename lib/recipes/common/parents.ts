@@ -24,8 +24,8 @@ let callCount = 0
 
 /**
  * Creates a node and any missing ancestors in one transaction. Ancestors are created as container nodes, which the
- * ensemble deletes some time after they become empty. The exception is the root of the client's namespace (chroot),
- * which is created as a persistent node because the application also uses it.
+ * ensemble deletes some time after they become empty (core/tree/recipe-parents.ts). The exception is the root of the
+ * client's namespace (chroot), which is created as a persistent node because the application also uses it.
  *
  * A session's sequential nodes are numbered in the order of the calls, unless another session creates the parent
  * between two of them.

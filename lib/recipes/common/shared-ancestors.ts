@@ -89,7 +89,7 @@ function unshare(
   const change = async (): Promise<void> => {
     const { acl, stat } = await session.getAcl(path)
     const restricted = restrict(acl)
-    if (restricted !== acl) await session.setAcl(path, restricted, stat)
+    if (restricted !== acl) await session.setParentAcl(path, restricted, stat.aversion)
   }
   const forget = (): void => void running.delete(path)
   if (!running.has(path)) unsharing.set(session, running.set(path, change().then(forget, forget)))
