@@ -5,7 +5,7 @@
 import { hasCode } from '../../lib/base/errors.ts'
 import type { Client } from '../../lib/coord/client.ts'
 import type { Quota, QuotaLimits } from '../../lib/index.ts'
-import { joined, walkTree } from './walk-tree.ts'
+import { joined, type TreeSource, walkTree } from './walk-tree.ts'
 
 const limitsName = '/zookeeper_limits'
 
@@ -16,7 +16,7 @@ export interface FoundQuota {
 }
 
 /** Returns the quotas of `root` and all its descendants. */
-export async function quotasIn(client: Client<Uint8Array>, root: string): Promise<readonly FoundQuota[]> {
+export async function quotasIn(client: TreeSource, root: string): Promise<readonly FoundQuota[]> {
   const found: FoundQuota[] = []
   try {
     for await (const nodes of walkTree(client, joined('/zookeeper/quota', root))) {

@@ -1,14 +1,26 @@
 /**
- * Copies a tree from one ensemble to another, or reports the changes in a dry run. Copying is idempotent: a repeated
- * run writes only the differences. Ephemeral nodes are skipped, because they belong to sessions of the source ensemble.
+ * Copies a tree from an ensemble or a backup to an ensemble, or reports the changes in a dry run. Copying is
+ * idempotent: a repeated run writes only the differences. Ephemeral nodes are skipped, because they belong to sessions
+ * of the source ensemble.
  */
 import { hasCode, ignoring } from '../../lib/base/errors.ts'
 import type { Client } from '../../lib/coord/client.ts'
+import { areSame } from '../../lib/core/tree/acl.ts'
 import type { AclEntry, Stat } from '../../lib/index.ts'
 import { TargetAccess, type WritePermission } from './copy-access.ts'
 import { isOtherQuota, quotasIn } from './copy-quotas.ts'
+import { type Deletion, deleteChildren } from './delete-tree.ts'
 import { changeData, nextNumberOf, raiseNextNumber, versionStepsMax } from './node-counters.ts'
-import { isEphemeral, isOwn, joined, nodesAtOnce, parentOf, type TreeNode, walkTree } from './walk-tree.ts'
+import {
+  isEphemeral,
+  isOwn,
+  joined,
+  nodesAtOnce,
+  parentOf,
+  type TreeNode,
+  type TreeSource,
+  walkTree,
+} from './walk-tree.ts'
 
 export interface CopyCounts {
   created: number
@@ -28,7 +40,7 @@ export interface CopyCounts {
 }
 
 export interface Between {
-  readonly from: Client<Uint8Array>
+  readonly from: TreeSource
   readonly to: Client<Uint8Array>
   readonly fromPath: string
   readonly toPath: string
@@ -41,7 +53,12 @@ export interface CopyOptions extends Between {
   readonly deletes: boolean
   /** Whether to count the changes without writing to the target. */
   readonly isDry?: boolean | undefined
-  readonly progress: (counts: CopyCounts) => void
+  /** `phase` names a pass that writes nothing. */
+  readonly progress: (counts: CopyCounts, phase?: string) => void
+  /** The rules of a restore. A copy with rules needs a target session that bypasses ACLs. */
+  readonly rules?: CopyRules | undefined
+  /** Called for each node with children, once the target has the node. */
+  readonly beforeChildren?: (path: string, target: string) => Promise<void>
   /** Called with the path of each target node that differs from the source. */
   readonly differs?: (path: string) => void
   /**
@@ -56,16 +73,55 @@ interface NodeContent {
   readonly acl: readonly AclEntry[]
 }
 
+/** A node of the source, and its counterpart at the target. */
+export interface Comparison {
+  readonly path: string
+  readonly target: string
+  readonly source: NodeContent
+  readonly there: NodeContent | undefined
+}
+
+/**
+ * `copyIfUnchanged` overwrites only the version that was compared. `replace` recreates the target's node, which is the
+ * only way to change its mode.
+ */
+export type Treatment = 'copy' | 'copyIfUnchanged' | 'replace' | 'skip'
+
+export interface SequenceCounter {
+  /** The least number that the target may give to a new sequential child. */
+  readonly next: number
+  /** Whether to raise the counter before the children are copied, so that a concurrent create cannot take their names. */
+  readonly isRaisedFirst?: boolean
+}
+
+export interface CopyRules {
+  treatmentOf(comparison: Comparison): Promise<Treatment>
+  /** Whether a node that the source does not have may be deleted. If not, its descendants stay as well. */
+  mayDelete(target: string): Promise<boolean>
+  counterOf(path: string, children: readonly string[]): SequenceCounter
+}
+
+interface Plan extends Comparison {
+  readonly node: TreeNode
+  readonly treatment: Treatment
+  readonly kind: Awaited<ReturnType<TreeSource['getMode']>>
+}
+
+type Outcome = 'created' | 'changed' | 'unchanged' | 'skipped'
+
+/** How often a node is compared and written before the copy gives up, if other clients keep changing the node. */
+const attemptsMax = 10
+
 export async function copyTree(options: CopyOptions): Promise<CopyCounts> {
-  const { from, to, fromPath } = options
-  const access = await TargetAccess.open(to, (await from.getAcl(fromPath)).stat)
+  const { from, to, fromPath, rules } = options
+  const access = rules === undefined ? await TargetAccess.open(to, (await from.getAcl(fromPath)).stat) : undefined
   const copy = new TreeCopy(options, access)
   for await (const nodes of walkTree(from, fromPath)) {
-    await Promise.all(nodes.map((node) => copy.copy(node)))
+    await copy.copy(nodes)
     options.progress(copy.counts)
   }
   await copy.raiseNumbers()
-  await access.finish()
+  await access?.finish()
   await copy.setQuotas()
   return copy.counts
 }
@@ -81,19 +137,19 @@ class TreeCopy {
     quotas: 0,
   }
   readonly #options: CopyOptions
-  /** For each target node, the value to which its counter for sequential children must be raised. */
-  readonly #numbers: { readonly target: string; readonly next: number }[] = []
-  /** In a dry run: the number of children that would be created, by parent path. */
-  readonly #missing = new Map<string, number>()
+  /** By target node: the value to which its sequence counter must be raised, less the children that a dry run omits. */
+  readonly #numbers = new Map<string, number>()
+  /** The nodes that had no children at the target, so that their children need not be read there. */
+  readonly #empty = new WeakSet<TreeNode>()
 
-  readonly #access: TargetAccess
+  readonly #access: TargetAccess | undefined
   /**
    * The target znodes for which a dry run skips permission checks. A real copy operation would set the ACLs of these
    * znodes and grant itself full access, so their current permissions do not matter.
    */
   readonly #owned = new Set<string>()
 
-  constructor(options: CopyOptions, access: TargetAccess) {
+  constructor(options: CopyOptions, access: TargetAccess | undefined) {
     this.#options = options
     this.#access = access
   }
@@ -107,7 +163,7 @@ class TreeCopy {
     const { denied } = this.#options
     const decidedBy = permission === 'd' ? parentOf(path) : path
     if (denied === undefined || this.#owned.has(decidedBy)) return
-    if (!(await this.#access.permits(path, permission))) denied(decidedBy)
+    if ((await this.#access?.permits(path, permission)) === false) denied(decidedBy)
   }
 
   /**
@@ -115,74 +171,108 @@ class TreeCopy {
    * ancestor.
    */
   async #requireCreate(target: string): Promise<void> {
+    if (this.#options.denied === undefined) return
     let parent = parentOf(target)
     while (!this.#owned.has(parent) && (await this.#options.to.exists(parent)) === undefined) parent = parentOf(parent)
     await this.#require(parent, 'c')
     this.#owned.add(target)
   }
 
-  async copy({ path, stat, children }: TreeNode): Promise<void> {
-    const { fromPath, toPath, deletes } = this.#options
-    if (isEphemeral(stat)) {
-      this.counts.ephemeral += 1
-      return
-    }
-    const target = joined(toPath, path)
-    try {
-      await this.#copyNode(joined(fromPath, path), target)
-    } catch (error) {
-      // Skip a node that was deleted during the copy. Only a missing root is an error.
-      if (path !== '' && hasCode(error, 'COORD_NO_NODE')) return
-      throw error
-    }
-    const next = nextNumberOf(stat)
-    if (next > 0) this.#numbers.push({ target, next })
-    if (deletes) await this.#deleteOthers(target, new Set(children))
+  /** Reads all nodes before it writes any, so that the target creates them in the given order. */
+  async copy(nodes: readonly TreeNode[]): Promise<void> {
+    const lasting = nodes.filter(({ stat }) => !isEphemeral(stat))
+    this.counts.ephemeral += nodes.length - lasting.length
+    const plans = await Promise.all(
+      lasting.map((node) => this.#plan(node, node.parent !== undefined && this.#empty.has(node.parent))),
+    )
+    await Promise.all(plans.filter((plan) => plan !== undefined).map((plan) => this.#copyNode(plan)))
   }
 
-  async #copyNode(path: string, target: string): Promise<void> {
-    const { from, to, isDry = false } = this.#options
-    const source = await contentOf(from, path)
-    const there = await contentOf(to, target).catch(ignoring('COORD_NO_NODE'))
-    if (there === undefined) {
-      if (!isDry && !(await this.#create(path, target, source))) return this.#copyNode(path, target)
-      if (isDry) this.#missing.set(parentOf(target), (this.#missing.get(parentOf(target)) ?? 0) + 1)
-      if (isDry) await this.#requireCreate(target)
-      this.#count('created', target)
-      return
-    }
-    const steps = Math.max(isSameData(source.data, there.data) ? 0 : 1, versionSteps(source.stat, there.stat))
-    const isSameAcl = JSON.stringify(source.acl) === JSON.stringify(there.acl)
-    if (steps === 0 && isSameAcl) {
-      this.counts.unchanged += 1
-      return
-    }
-    if (isDry) {
+  /** Resolves with undefined for a node that the source has deleted during the copy. Only a missing root is an error. */
+  async #plan(node: TreeNode, isMissing = false): Promise<Plan | undefined> {
+    const { from, to, fromPath, toPath, hasModes = false, rules } = this.#options
+    const [path, target] = [joined(fromPath, node.path), joined(toPath, node.path)]
+    const reading = Promise.all([contentOf(from, path), hasModes ? from.getMode(path) : persistent])
+    const read = await (node.path === '' ? reading : reading.catch(ignoring('COORD_NO_NODE')))
+    if (read === undefined) return undefined
+    const [source, kind] = read
+    const there = isMissing ? undefined : await contentOf(to, target).catch(ignoring('COORD_NO_NODE'))
+    const treatment = (await rules?.treatmentOf({ path, target, source, there })) ?? 'copy'
+    return { node, path, target, source, there, kind, treatment }
+  }
+
+  async #copyNode(plan: Plan): Promise<void> {
+    const { node, path, target, there } = plan
+    const { isDry = false, deletes, rules } = this.#options
+    const outcome = await (isDry ? this.#check(plan) : this.#writeThroughConflicts(plan))
+    if (outcome === 'unchanged') this.counts.unchanged += 1
+    else if (outcome !== 'skipped') this.#count(outcome, target)
+    if (there !== undefined && there.stat.numChildren > 0) {
+      if (deletes) await this.#deleteOthers(target, new Set(node.children))
+    } else if (node.children.length > 0) this.#empty.add(node)
+    if (outcome === 'skipped') return
+    const counter: SequenceCounter = rules?.counterOf(path, node.children) ?? { next: nextNumberOf(node.stat) }
+    if (counter.isRaisedFirst === true) await this.#raiseNumber(target, counter.next)
+    // A counter that was raised first is checked again, because an empty container can be deleted at any time.
+    if (counter.next > 0 && !(isDry && counter.isRaisedFirst === true)) this.#numbers.set(target, counter.next)
+  }
+
+  async #check(plan: Plan): Promise<Outcome> {
+    const { target, source, there } = plan
+    const outcome = outcomeOf(plan)
+    if (outcome === 'created') {
+      const next = this.#numbers.get(parentOf(target))
+      if (next !== undefined) this.#numbers.set(parentOf(target), next - 1)
+      await this.#requireCreate(target)
+    } else if (outcome === 'changed') {
+      const isSameAcl = areSame(source.acl, there?.acl)
       await this.#require(target, isSameAcl ? 'w' : 'a')
       if (!isSameAcl) this.#owned.add(target)
-    } else {
-      if (!isSameAcl) await to.setAcl(target, this.#access.temporaryAcl(target, source.acl))
-      await changeData(to, target, source.data, steps)
     }
-    this.#count('changed', target)
+    return outcome
   }
 
-  /** Creates a node at the target. Resolves with `false` if another client created it first. */
-  async #create(path: string, target: string, { data, stat, acl }: NodeContent): Promise<boolean> {
-    const { from, to, hasModes = false } = this.#options
-    const { mode, ttlMs } = hasModes ? await from.getMode(path) : { mode: 'persistent' as const }
+  async #writeThroughConflicts(plan: Plan | undefined, attempt = 1): Promise<Outcome> {
+    if (plan === undefined || plan.treatment === 'skip') return 'skipped'
+    const { node, path, target } = plan
+    const outcome = outcomeOf(plan)
+    try {
+      if (outcome !== 'unchanged') await this.#write(plan)
+      if (node.children.length > 0) await this.#options.beforeChildren?.(path, target)
+      return outcome
+    } catch (error) {
+      const isConflict = hasCode(error, 'COORD_NODE_EXISTS', 'COORD_NO_NODE', 'COORD_BAD_VERSION', 'COORD_NOT_EMPTY')
+      if (!isConflict || attempt === attemptsMax) throw error
+      // The target may have deleted the parent as an empty container or an expired node.
+      if (hasCode(error, 'COORD_NO_NODE') && node.parent !== undefined)
+        await this.#writeThroughConflicts(await this.#plan(node.parent))
+      return this.#writeThroughConflicts(await this.#plan(node), attempt + 1)
+    }
+  }
+
+  async #write({ node, target, source, there, kind: { mode, ttlMs }, treatment }: Plan): Promise<void> {
+    const { to } = this.#options
+    const { data } = source
+    const aclToSet = (): readonly AclEntry[] => this.#access?.temporaryAcl(target, source.acl) ?? source.acl
+    if (there !== undefined && treatment !== 'replace') {
+      if (!areSame(source.acl, there.acl)) await to.setAcl(target, aclToSet())
+      if (treatment === 'copyIfUnchanged') await to.setData(target, data, { version: there.stat.version })
+      else await changeData(to, target, data, writesBetween(source, there))
+      return
+    }
     // Create the missing ancestors of the target root separately. They are not part of the copied tree, so they must
     // not get the root's ACL.
-    if (
-      target === this.#options.toPath &&
-      parentOf(target) !== '/' &&
-      (await to.exists(parentOf(target))) === undefined
-    )
+    if (node.path === '' && parentOf(target) !== '/' && (await to.exists(parentOf(target))) === undefined)
       await to.create(parentOf(target), undefined, { parents: true }).catch(ignoring('COORD_NODE_EXISTS'))
-    const created = to.create(target, data, { acl: this.#access.temporaryAcl(target, acl), parents: true, mode, ttlMs })
-    if ((await created.catch(ignoring('COORD_NODE_EXISTS'))) === undefined) return false
-    await changeData(to, target, data, versionSteps(stat, { version: 0 }))
-    return true
+    const options = { acl: aclToSet(), mode, ttlMs }
+    if (there === undefined) await to.create(target, data, options)
+    else
+      await to.multi([
+        { type: 'delete', path: target, version: there.stat.version },
+        { type: 'create', path: target, data, ...options },
+      ])
+    const steps = versionSteps(source.stat, { version: 0 })
+    if (steps > 0) await changeData(to, target, data, steps)
   }
 
   #count(kind: Exclude<keyof CopyCounts, 'unchanged' | 'ephemeral'>, path: string): void {
@@ -191,25 +281,16 @@ class TreeCopy {
   }
 
   async #deleteOthers(path: string, known: ReadonlySet<string>): Promise<void> {
-    const { to, isDry = false } = this.#options
+    const { to, isDry = false, rules, denied } = this.#options
     const there = await to.getChildren(path).catch(ignoring('COORD_NO_NODE'))
-    for (const name of there?.children ?? []) {
-      if (known.has(name) || isOwn(path, name)) continue
-      const child = joined(path, `/${name}`)
-      const stat = await to.exists(child)
-      // Keep ephemeral nodes, which belong to live sessions at the target.
-      if (stat === undefined || isEphemeral(stat)) continue
-      if (isDry) await this.#requireDelete(child)
-      else await to.delete(child, { recursive: true })
-      this.#count('deleted', child)
+    const others = (there?.children ?? []).filter((name) => !known.has(name) && !isOwn(path, name))
+    const deletion: Deletion = {
+      to,
+      denied,
+      mayDelete: async (target) => (await rules?.mayDelete(target)) ?? true,
+      remove: (target) => (isDry ? this.#require(target, 'd') : to.delete(target)),
     }
-  }
-
-  async #requireDelete(root: string): Promise<void> {
-    const { to, denied } = this.#options
-    if (denied === undefined) return
-    for await (const nodes of walkTree(to, root, denied))
-      await Promise.all(nodes.map(({ path }) => this.#require(joined(root, path), 'd')))
+    for (const root of await deleteChildren(deletion, path, others)) this.#count('deleted', root)
   }
 
   /**
@@ -217,19 +298,20 @@ class TreeCopy {
    * parent's counter.
    */
   async raiseNumbers(): Promise<void> {
+    const numbers = [...this.#numbers]
+    for (let start = 0; start < numbers.length; start += nodesAtOnce)
+      await Promise.all(
+        numbers.slice(start, start + nodesAtOnce).map(([target, next]) => this.#raiseNumber(target, next)),
+      )
+  }
+
+  async #raiseNumber(target: string, next: number): Promise<void> {
     const { to, isDry = false, progress } = this.#options
-    for (let start = 0; start < this.#numbers.length; start += nodesAtOnce) {
-      const batch = this.#numbers.slice(start, start + nodesAtOnce)
-      const raise = async ({ target, next }: { target: string; next: number }): Promise<void> => {
-        const stat = await to.exists(target)
-        const there = (stat === undefined ? 0 : nextNumberOf(stat)) + (this.#missing.get(target) ?? 0)
-        if (there >= next) return
-        if (isDry) await this.#require(target, 'c')
-        else await raiseNextNumber(to, target, next, () => progress(this.counts))
-        this.#count('numbered', target)
-      }
-      await Promise.all(batch.map(raise))
-    }
+    const stat = await to.exists(target)
+    if ((stat === undefined ? 0 : nextNumberOf(stat)) >= next) return
+    if (isDry) await this.#require(target, 'c')
+    else await raiseNextNumber(to, target, next, () => progress(this.counts)).catch(ignoring('COORD_NO_NODE'))
+    this.#count('numbered', target)
   }
 
   async setQuotas(): Promise<void> {
@@ -243,13 +325,26 @@ class TreeCopy {
   }
 }
 
-async function contentOf(client: Client<Uint8Array>, path: string): Promise<NodeContent> {
+const persistent: Plan['kind'] = { mode: 'persistent', ttlMs: undefined }
+
+function outcomeOf({ source, there, treatment }: Plan): Outcome {
+  if (treatment === 'skip') return 'skipped'
+  if (there === undefined) return 'created'
+  const isSame = treatment !== 'replace' && writesBetween(source, there) === 0 && areSame(source.acl, there.acl)
+  return isSame ? 'unchanged' : 'changed'
+}
+
+/** The number of writes that give the target's node the value and the version of the source's node. */
+const writesBetween = (source: NodeContent, there: NodeContent): number =>
+  Math.max(isSameData(source.data, there.data) ? 0 : 1, versionSteps(source.stat, there.stat))
+
+async function contentOf(client: TreeSource, path: string): Promise<NodeContent> {
   const [{ data, stat }, { acl }] = await Promise.all([client.getData(path), client.getAcl(path)])
   return { data, stat, acl }
 }
 
 /** Compares two values. A node without data differs from a node with empty data. */
-function isSameData(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+export function isSameData(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
   return Buffer.compare(a, b) === 0
 }

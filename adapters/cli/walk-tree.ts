@@ -3,13 +3,23 @@
  * this traversal, so they skip the same znodes.
  */
 
+import type { NodeModeInfo } from '../../lib/api/results.ts'
 import { hasCode } from '../../lib/base/errors.ts'
-import type { Client } from '../../lib/coord/client.ts'
-import type { Stat } from '../../lib/index.ts'
+import type { AclEntry, Quota, Stat } from '../../lib/index.ts'
+
+/** The reads that a tree copy makes of its source, which is a client or a backup. */
+export interface TreeSource {
+  getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>
+  getData(path: string): Promise<{ readonly data: Uint8Array | undefined; readonly stat: Stat }>
+  getAcl(path: string): Promise<{ readonly acl: readonly AclEntry[]; readonly stat: Stat }>
+  getMode(path: string): Promise<Pick<NodeModeInfo, 'mode' | 'ttlMs'>>
+  getQuota(path: string): Promise<Quota | undefined>
+}
 
 export interface TreeNode {
   /** The path relative to the root of the walk, or '' for the root itself. */
   readonly path: string
+  readonly parent: TreeNode | undefined
   readonly stat: Stat
   /** The names of the children, excluding `/zookeeper`. */
   readonly children: readonly string[]
@@ -30,25 +40,29 @@ export const isEphemeral = ({ ephemeralOwner }: Pick<Stat, 'ephemeralOwner'>): b
 export const joined = (above: string, below: string): string =>
   above === '/' ? below || '/' : below === '/' ? above : above + below
 
+/** Returns the path that a node of the subtree `from` has in a copy at `to`. */
+export const moved = (path: string, from: string, to: string): string =>
+  joined(to, from === '/' ? path : path.slice(from.length))
+
 export const parentOf = (path: string): string => path.slice(0, Math.max(1, path.lastIndexOf('/')))
 
 /** Whether a child is `/zookeeper`, where each ensemble keeps its own configuration and quotas. */
 export const isOwn = (path: string, name: string): boolean => path === '/' && name === 'zookeeper'
 
 /**
- * Yields the nodes of a tree in batches, breadth first. Skips subtrees that are deleted during the walk, and throws if
- * the root does not exist.
+ * Yields the nodes of a tree in batches. A node comes in a later batch than its parent, and siblings come in the listed
+ * order. Skips subtrees that are deleted during the walk, and throws if the root does not exist.
  */
 export async function* walkTree(
-  client: Client,
+  client: Pick<TreeSource, 'getChildren'>,
   root: string,
   denied?: (path: string) => void,
 ): AsyncGenerator<readonly TreeNode[]> {
-  const read = async (path: string): Promise<TreeNode | undefined> => {
+  const read = async (path: string, parent?: TreeNode): Promise<TreeNode | undefined> => {
     const at = joined(root, path)
     try {
       const { children, stat } = await client.getChildren(at)
-      return { path, stat, children: children.filter((name) => !isOwn(at, name)) }
+      return { path, parent, stat, children: at === '/' ? children.filter((name) => !isOwn(at, name)) : children }
     } catch (error) {
       if (path !== '' && hasCode(error, 'COORD_NO_NODE')) return undefined
       if (denied === undefined || !hasCode(error, 'COORD_NO_AUTH')) throw error
@@ -56,14 +70,17 @@ export async function* walkTree(
       return undefined
     }
   }
-  for (let level = ['']; level.length > 0; ) {
-    const next: string[] = []
-    for (let start = 0; start < level.length; start += nodesAtOnce) {
-      const found = await Promise.all(level.slice(start, start + nodesAtOnce).map(read))
-      const nodes = found.filter((node) => node !== undefined)
-      for (const { path, children } of nodes) for (const name of children) next.push(`${path}/${name}`)
-      yield nodes
+  // Descend first, so that only the names along the current branches are in memory.
+  const open: { readonly node: TreeNode; visited: number }[] = []
+  for (let reads = [read('')]; reads.length > 0; ) {
+    const nodes = (await Promise.all(reads)).filter((node) => node !== undefined)
+    yield nodes
+    for (const node of nodes.toReversed()) if (node.children.length > 0) open.push({ node, visited: 0 })
+    reads = []
+    for (let top = open.at(-1); top !== undefined && reads.length < nodesAtOnce; top = open.at(-1)) {
+      reads.push(read(`${top.node.path}/${top.node.children[top.visited]}`, top.node))
+      top.visited += 1
+      if (top.visited === top.node.children.length) open.pop()
     }
-    level = next
   }
 }

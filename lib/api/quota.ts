@@ -32,7 +32,7 @@ export interface QuotaNodes {
 
 const limitNames: readonly (keyof QuotaLimits)[] = ['count', 'bytes', 'hardCount', 'hardBytes']
 
-export async function getQuota(nodes: QuotaNodes, path: string): Promise<Quota | undefined> {
+export async function getQuota(nodes: Pick<QuotaNodes, 'read'>, path: string): Promise<Quota | undefined> {
   const [limits, stats] = await nodes.read([limitsPathOf(path), statsPathOf(path)])
   if (limits === undefined) return undefined
   const used = parseLimits(textOf(stats))

@@ -6,7 +6,7 @@ import { ignoring, type RecipeContext, type RecipeSession } from '../common/cont
 import { createIn } from '../common/parents.ts'
 import { nameOf, parentOf } from '../common/paths.ts'
 
-const messageNode = { mode: 'persistent-ttl', ttlMs: 600_000 } as const
+export const messageNode = { mode: 'persistent-ttl', ttlMs: 600_000 } as const
 
 /** Resolves with the zxid of the write. It can take several attempts, so later messages must wait for it. */
 export async function writeMessageNode(

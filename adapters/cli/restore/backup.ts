@@ -1,0 +1,166 @@
+/**
+ * A backup as the source of a tree copy. The file is verified and loaded once. No member runs on the loaded tree, so
+ * nothing in it expires or is dispatched.
+ */
+import { getQuota } from '../../../lib/api/quota.ts'
+import { CoordError } from '../../../lib/base/errors.ts'
+import { recordIn, startOptionsOf, withValueOf } from '../../../lib/core/jobs/records.ts'
+import { historyNameOf } from '../../../lib/core/jobs/step-records.ts'
+import { type RestoredState, TreeRestoration } from '../../../lib/core/state/restoration.ts'
+import { openAcl } from '../../../lib/core/tree/acl.ts'
+import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
+import { limitsPathOf } from '../../../lib/core/tree/quota.ts'
+import type { Znode } from '../../../lib/core/tree/znode.ts'
+import type { Quota, Stat } from '../../../lib/index.ts'
+import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { messageNode } from '../../../lib/recipes/topics/fallback.ts'
+import { readSnapshotFile, type SnapshotInfo } from '../../../lib/runtime/store/snapshot-file.ts'
+import type { TreeSource } from '../walk-tree.ts'
+import { type RecipeKind, recipeKindOf } from './layouts.ts'
+
+/** The position of a node in a recipe. */
+export interface RecipePlace {
+  readonly kind: RecipeKind
+  readonly root: string
+  /** The segments of the node's path below `root`. */
+  readonly names: readonly string[]
+}
+
+export class Backup implements TreeSource {
+  readonly info: SnapshotInfo
+  readonly tree: DataTree
+  readonly #clockMs: number
+  readonly #excluded: ReadonlySet<string>
+  /** The kinds of the recipes, by root path. */
+  readonly #recipes = new Map<string, RecipeKind>()
+
+  private constructor(info: SnapshotInfo, { tree, clockMs, deciders }: RestoredState, excluded: readonly string[]) {
+    this.info = info
+    this.tree = tree
+    this.#clockMs = clockMs
+    this.#excluded = new Set(excluded)
+    for (const { path } of deciders.jobs.records()) this.#recipes.set(path, 'jobs')
+    const pending: (readonly [string, Znode])[] = [['/', tree.existing('/')]]
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+      const [path, node] = next
+      const kind = this.#recipes.get(path) ?? recipeKindOf(tree, path, node)
+      if (kind !== undefined) this.#recipes.set(path, kind)
+      for (const [name, child] of node.parentsBelow()) pending.push([below(path, name), child])
+    }
+  }
+
+  /** Reads a snapshot file. The subtrees at the `excluded` paths are not listed. */
+  static async read(file: string, excluded: readonly string[]): Promise<Backup> {
+    const restoration = new TreeRestoration()
+    const info = await readSnapshotFile(file, {}, restoration)
+    return new Backup(info, restoration.finish(), excluded)
+  }
+
+  node(path: string): Znode {
+    const node = this.tree.find(path)
+    if (node === undefined) throw new CoordError('COORD_NO_NODE', `the backup has no node ${path}`, { path })
+    return node
+  }
+
+  /** Returns the innermost recipe that contains `path`, which need not exist. */
+  placeOf(path: string): RecipePlace | undefined {
+    for (let root = path; ; root = parentOf(root)) {
+      const kind = this.#recipes.get(root)
+      if (kind !== undefined) return { kind, root, names: path.slice(root.length).split('/').filter(Boolean) }
+      if (root === '/') return undefined
+    }
+  }
+
+  /**
+   * Whether a restore neither writes nor deletes this subtree. Besides the excluded paths, these are assignments,
+   * which belong to workers' sessions, and step histories, which the state machine deletes with their jobs.
+   */
+  isLeftOut(path: string): boolean {
+    if (this.#excluded.has(path)) return true
+    const [kind, name] = [this.#recipes.get(parentOf(path)), nameOf(path)]
+    return (name === 'inbox' && (kind === 'jobs' || kind === 'tasks')) || (name === 'steps' && kind === 'jobs')
+  }
+
+  /** Whether a node is the last message of a topic, which a write would deliver again. */
+  isMessage(path: string, { ttlMs, numChildren }: Znode): boolean {
+    return (
+      ttlMs === messageNode.ttlMs &&
+      numChildren === 0 &&
+      nameOf(path) === 'message' &&
+      !/\/(?:key-value\/[^/]+|claims)\/message$/.test(path)
+    )
+  }
+
+  /** Whether a node is an unmodified container that would be empty after a restore, such as the parent of a lock. */
+  isTransient(path: string, node: Znode): boolean {
+    const { mode, creates, dataLength, aversion } = node
+    if (mode !== 'container' || creates === 0 || dataLength > 0 || aversion > 0) return false
+    if (this.tree.find(limitsPathOf(path)) !== undefined) return false
+    for (const [name, child] of this.tree.childrenOf(node)) {
+      const at = below(path, name)
+      if (
+        !(child.mode === 'ephemeral' || this.isLeftOut(at) || this.isMessage(at, child) || this.isTransient(at, child))
+      )
+        return false
+    }
+    return true
+  }
+
+  /** Whether the job at `path` in the queue `root` has steps, events or a parent job. */
+  hasStepHistory(root: string, path: string): boolean {
+    const steps = this.tree.find(below(root, 'steps'))
+    if (steps === undefined) return false
+    return steps.child(historyNameOf(nameOf(path), startOptionsOf(this.node(path).data).key) ?? '') !== undefined
+  }
+
+  /** Lists the children in the order in which they must be created. Jobs and tasks run in that order. */
+  async getChildren(path: string): Promise<{ children: string[]; stat: Stat }> {
+    const node = this.node(path)
+    const stat = node.stat()
+    if (node.numChildren === 0) return { children: [], stat }
+    const names = node.childNames().filter((name) => !this.isLeftOut(below(path, name)))
+    if (this.placeOf(path)?.names.length !== 1) return { children: names, stat }
+    const children = names.map((name) => {
+      const { czxid, data } = this.tree.childOf(node, name) as Znode
+      return { name, czxid, key: startOptionsOf(data).key }
+    })
+    children.sort((a, b) => Number(a.czxid - b.czxid) || Number(a.key > b.key) - Number(a.key < b.key))
+    return { children: children.map(({ name }) => name), stat }
+  }
+
+  /**
+   * Reports a version only for items, jobs and tasks, whose attempts depend on it. The copier raises a version with
+   * empty writes, which the watch streams of running services would deliver.
+   */
+  async getData(path: string): Promise<{ data: Uint8Array | undefined; stat: Stat }> {
+    const node = this.node(path)
+    const place = this.placeOf(path)
+    const isWork = place?.names.length === 2 && (place.names[0] === 'items' || place.names[0] === 'tasks')
+    if (!isWork) return { data: node.data, stat: { ...node.stat(), version: 0 } }
+    return { data: place.kind === 'jobs' ? this.#withRemainingDelay(node) : node.data, stat: node.stat() }
+  }
+
+  /** A job's delay counts from the last write of its node. */
+  #withRemainingDelay({ data, touchedClockMs }: Znode): Uint8Array | undefined {
+    const { delayMs } = startOptionsOf(data)
+    if (delayMs <= 0) return data
+    return withValueOf(data, { ...recordIn(data), delayMs: Math.max(0, touchedClockMs + delayMs - this.#clockMs) })
+  }
+
+  async getAcl(path: string): ReturnType<TreeSource['getAcl']> {
+    const node = this.node(path)
+    return { acl: node.acl ?? openAcl, stat: node.stat() }
+  }
+
+  async getMode(path: string): ReturnType<TreeSource['getMode']> {
+    const { mode, ttlMs } = this.node(path)
+    return mode === 'ttl' ? { mode: 'persistent-ttl', ttlMs } : { mode, ttlMs: undefined }
+  }
+
+  async getQuota(path: string): Promise<Quota | undefined> {
+    // A quota outlives its node, but can only be set on an existing node.
+    if (this.tree.find(path) === undefined) return undefined
+    if ([...this.#excluded].some((excluded) => `${path}/`.startsWith(`${excluded}/`))) return undefined
+    return getQuota({ read: async (paths) => paths.map((at) => this.tree.find(at)?.data) }, path)
+  }
+}

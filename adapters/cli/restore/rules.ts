@@ -1,0 +1,161 @@
+/**
+ * Decides for each node what a restore does to a running ensemble. Values return to those of the backup. What the
+ * ensemble has done or handed out since then stays: finished jobs, ids, and everything that belongs to a session.
+ */
+import { pathLengthMax } from '../../../lib/api/values/size-limits.ts'
+import { ignoring } from '../../../lib/base/errors.ts'
+import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
+import type { Znode } from '../../../lib/core/tree/znode.ts'
+import { fromJson } from '../../../lib/recipes/common/context.ts'
+import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { historyName } from '../../../lib/recipes/config/revision-records.ts'
+import {
+  type Between,
+  type Comparison,
+  type CopyRules,
+  isSameData,
+  type SequenceCounter,
+  type Treatment,
+} from '../copy-tree.ts'
+import { isEphemeral, moved } from '../walk-tree.ts'
+import type { Backup } from './backup.ts'
+import { isIdCounter, jobFolders, recordsEffect } from './layouts.ts'
+
+/** A reason to reject the restore. */
+export type Obstacle = 'steps' | 'renumbered' | 'ephemeral' | 'expiring' | 'invalidPath'
+/** A deviation from the backup, of which the operator is notified. */
+export type Remark = 'newer' | 'ids' | 'ttl' | 'mode' | 'message'
+
+export interface RuleOptions extends Between {
+  readonly from: Backup
+  readonly deletes: boolean
+}
+
+/** Receives findings with the node's path in the backup. */
+export interface RuleListener {
+  readonly obstacle?: (kind: Obstacle, path: string) => void
+  readonly remark?: (kind: Remark, path: string) => void
+}
+
+export class RestoreRules implements CopyRules {
+  readonly #options: RuleOptions
+  readonly #listener: RuleListener
+
+  constructor(options: RuleOptions, listener: RuleListener = {}) {
+    this.#options = options
+    this.#listener = listener
+  }
+
+  async treatmentOf(comparison: Comparison): Promise<Treatment> {
+    const { path, target, there } = comparison
+    const { from } = this.#options
+    const node = from.node(path)
+    if (from.isTransient(path, node)) return 'skip'
+    if (from.isMessage(path, node)) return this.#remark('message', path, 'skip')
+    if (target.length > pathLengthMax || isSystemPath(target)) return this.#reject('invalidPath', path)
+    if (there !== undefined && isEphemeral(there.stat)) return this.#reject('ephemeral', path)
+    const place = from.placeOf(path)
+    const [folder = '', job, inner] = place?.names ?? []
+    if (place?.kind === 'jobs' && job !== undefined && jobFolders.includes(folder)) {
+      if (await this.#isSuperseded(place.root, job))
+        return inner === undefined ? this.#remark('newer', path, 'skip') : 'skip'
+      if (there === undefined && from.hasStepHistory(place.root, path)) return this.#reject('steps', path)
+    }
+    if (there !== undefined) return this.#treatmentOfExisting({ ...comparison, there }, node)
+    if (nameOf(path) === '.ids') return this.#remark('ids', path, 'copy')
+    return node.mode === 'ttl' && place === undefined ? this.#remark('ttl', path, 'copy') : 'copy'
+  }
+
+  async #treatmentOfExisting(
+    { path, target, source, there }: Comparison & { readonly there: object },
+    node: Znode,
+  ): Promise<Treatment> {
+    const { from, to, deletes } = this.#options
+    const [wanted, found] = await Promise.all([from.getMode(path), to.getMode(target).catch(ignoring('COORD_NO_NODE'))])
+    if (!isSameData(source.data, there.data)) {
+      if (isIdCounter(path))
+        return Number(fromJson(there.data)) > Number(fromJson(source.data))
+          ? this.#remark('newer', path, 'skip')
+          : 'copyIfUnchanged'
+      if (this.#isProgress(path) || recordsEffect(path, found?.ttlMs)) return this.#remark('newer', path, 'skip')
+      if (!deletes && there.stat.czxid !== node.czxid && isSequential(nameOf(path), from.node(parentOf(path))))
+        return this.#reject('renumbered', path)
+    }
+    if (found === undefined || (found.mode === wanted.mode && found.ttlMs === wanted.ttlMs)) return 'copy'
+    if (there.stat.numChildren === 0) return 'replace'
+    const losesContent = found.mode !== 'persistent' && (node.dataLength > 0 || node.acl !== undefined)
+    return losesContent ? this.#reject('expiring', path) : this.#remark('mode', path, 'copy')
+  }
+
+  /** Whether a node records the progress of a job queue or a schedule. */
+  #isProgress(path: string): boolean {
+    const place = this.#options.from.placeOf(path)
+    return (place?.kind === 'jobs' || place?.kind === 'schedule') && place.names.length > 0
+  }
+
+  /** Whether the job with this name has ended, or was retried or replaced, since the backup. */
+  async #isSuperseded(root: string, name: string): Promise<boolean> {
+    const { from, to, fromPath, toPath } = this.#options
+    const differs = async (folder: string): Promise<boolean> => {
+      const path = below(below(root, folder), name)
+      const target = moved(path, fromPath, toPath)
+      const there = (await to.exists(target)) && (await to.getData(target).catch(ignoring('COORD_NO_NODE')))
+      if (there === undefined) return false
+      const node = from.tree.find(path)
+      return (
+        node === undefined ||
+        !(isSameData(node.data, there.data) || isSameData((await from.getData(path)).data, there.data))
+      )
+    }
+    return (await Promise.all(jobFolders.map(differs))).includes(true)
+  }
+
+  async mayDelete(target: string): Promise<boolean> {
+    const { from, to, fromPath, toPath } = this.#options
+    const path = moved(target, toPath, fromPath)
+    if (from.isLeftOut(path) || isIdCounter(target)) return false
+    const place = from.placeOf(path)
+    if (place !== undefined && this.#isProgress(path)) {
+      // Deleting a job that the backup does not have cancels it.
+      const [folder, job] = place.names
+      return folder === 'items' && (job === undefined || from.tree.find(`${place.root}/items/${job}`) === undefined)
+    }
+    const found = await to.getMode(target).catch(ignoring('COORD_NO_NODE'))
+    if (recordsEffect(target, found?.ttlMs)) return false
+    return found?.mode !== 'container' || !(await this.#hasWorkers(parentOf(target)))
+  }
+
+  /** Whether `root` is a job queue or task list with a live worker, whose assignments are persistent nodes. */
+  async #hasWorkers(root: string): Promise<boolean> {
+    const { to } = this.#options
+    const folders = await Promise.all(['workers', 'inbox'].map((name) => to.exists(below(root, name))))
+    return folders.every((stat) => stat !== undefined && stat.numChildren > 0)
+  }
+
+  counterOf(path: string, children: readonly string[]): SequenceCounter {
+    const { from } = this.#options
+    const node = from.node(path)
+    if (node.creates === 0 || this.#isProgress(path)) return { next: 0 }
+    const lasting = children.filter((name) => from.tree.childOf(node, name)?.mode !== 'ephemeral')
+    // Revision numbers are shown to operators, and should have no gap.
+    if (lasting.some((name) => isSequential(name, node)))
+      return { next: node.creates, isRaisedFirst: nameOf(path) !== historyName }
+    // A container's counter restarts whenever the container has been empty, and creating the children counts them.
+    return { next: node.mode === 'container' || node.creates === lasting.length ? 0 : node.creates }
+  }
+
+  #remark(kind: Remark, path: string, treatment: Treatment): Treatment {
+    this.#listener.remark?.(kind, path)
+    return treatment
+  }
+
+  /** The listener of a pass that writes must throw. In other passes, the node counts as a difference. */
+  #reject(kind: Obstacle, path: string): Treatment {
+    this.#listener.obstacle?.(kind, path)
+    return 'replace'
+  }
+}
+
+/** Whether a name ends with a number that the parent's sequence counter has issued. */
+const isSequential = (name: string, parent: Znode): boolean =>
+  /\d{10}$/.test(name) && Number(name.slice(-10)) < parent.creates
