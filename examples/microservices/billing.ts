@@ -7,10 +7,13 @@ const centsPerItem = 250
 
 export async function billing(coord: Client<unknown>): Promise<Routes> {
   const invoices = coord.namespace('/billing').keyValue<{ cents: number }>('invoices')
-  await invoiceJobs(coord).work(async ({ id, items }) => {
-    // A job runs again if its worker crashes. With the order's id as the key, the repeat adds no second invoice.
-    await invoices.set(id, { cents: items * centsPerItem })
-  })
+  await invoiceJobs(coord).work(
+    async ({ id, items }) => {
+      // A job runs again if its worker crashes. With the order's id as the key, the repeat adds no second invoice.
+      await invoices.set(id, { cents: items * centsPerItem })
+    },
+    { capacity: 16 },
+  )
 
   return { 'GET /invoices': async () => [200, await invoices.keys()] }
 }
