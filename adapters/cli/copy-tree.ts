@@ -250,7 +250,7 @@ class TreeCopy {
     }
   }
 
-  async #write({ node, target, source, there, kind: { mode, ttlMs }, treatment }: Plan): Promise<void> {
+  async #write({ node, target, source, there, kind, treatment }: Plan): Promise<void> {
     const { to } = this.#options
     const { data } = source
     const aclToSet = (): readonly AclEntry[] => this.#access?.temporaryAcl(target, source.acl) ?? source.acl
@@ -264,10 +264,12 @@ class TreeCopy {
     // not get the root's ACL.
     if (node.path === '' && parentOf(target) !== '/' && (await to.exists(parentOf(target))) === undefined)
       await to.create(parentOf(target), undefined, { parents: true }).catch(ignoring('COORD_NODE_EXISTS'))
-    const options = { acl: aclToSet(), mode, ttlMs }
-    if (there === undefined) await to.create(target, data, options)
+    const options = { acl: aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
+    // A recipe's session marks its containers, so that they stay once the application gives them a value or an ACL.
+    const creator = kind.isRecipeParent === true ? to.recipeContext().session : to
+    if (there === undefined) await creator.create(target, data, options)
     else
-      await to.multi([
+      await creator.multi([
         { type: 'delete', path: target, version: there.stat.version },
         { type: 'create', path: target, data, ...options },
       ])

@@ -12,7 +12,7 @@ export interface TreeSource {
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>
   getData(path: string): Promise<{ readonly data: Uint8Array | undefined; readonly stat: Stat }>
   getAcl(path: string): Promise<{ readonly acl: readonly AclEntry[]; readonly stat: Stat }>
-  getMode(path: string): Promise<Pick<NodeModeInfo, 'mode' | 'ttlMs'>>
+  getMode(path: string): Promise<Pick<NodeModeInfo, 'mode' | 'ttlMs'> & { readonly isRecipeParent?: boolean }>
   getQuota(path: string): Promise<Quota | undefined>
 }
 

@@ -10,6 +10,7 @@ import { type RestoredState, TreeRestoration } from '../../../lib/core/state/res
 import { openAcl } from '../../../lib/core/tree/acl.ts'
 import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import { limitsPathOf } from '../../../lib/core/tree/quota.ts'
+import { isRecipeParent, visibleMode } from '../../../lib/core/tree/recipe-parents.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
 import type { Quota, Stat } from '../../../lib/index.ts'
 import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
@@ -93,8 +94,7 @@ export class Backup implements TreeSource {
 
   /** Whether a node is an unmodified container that would be empty after a restore, such as the parent of a lock. */
   isTransient(path: string, node: Znode): boolean {
-    const { mode, creates, dataLength, aversion } = node
-    if (mode !== 'container' || creates === 0 || dataLength > 0 || aversion > 0) return false
+    if (visibleMode(node) !== 'container' || node.creates === 0 || node.dataLength > 0) return false
     if (this.tree.find(limitsPathOf(path)) !== undefined) return false
     for (const [name, child] of this.tree.childrenOf(node)) {
       const at = below(path, name)
@@ -153,8 +153,10 @@ export class Backup implements TreeSource {
   }
 
   async getMode(path: string): ReturnType<TreeSource['getMode']> {
-    const { mode, ttlMs } = this.node(path)
-    return mode === 'ttl' ? { mode: 'persistent-ttl', ttlMs } : { mode, ttlMs: undefined }
+    const node = this.node(path)
+    const mode = visibleMode(node)
+    if (mode === 'ttl') return { mode: 'persistent-ttl', ttlMs: node.ttlMs }
+    return { mode, ttlMs: undefined, isRecipeParent: isRecipeParent(node) }
   }
 
   async getQuota(path: string): Promise<Quota | undefined> {

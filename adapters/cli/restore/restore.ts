@@ -21,7 +21,7 @@ const blockers: Readonly<Record<Blocker, string>> = {
     'have a sequence number that the target has reused for another value: restore to another path, skip the parent with --exclude PATH, or discard the newer nodes with --delete',
   ephemeral: 'would overwrite an ephemeral node: stop its owner, or use --exclude PATH',
   expiring:
-    'would be deleted later, because the target has a container or TTL node with children there: delete that node, or restore to another path',
+    "would be deleted later, because the target has a container or TTL node with children there: restore to another path or, if a recipe created that node, keep it with `set PATH ''`",
   invalidPath: 'would get a path that is too long or reserved: restore to another path',
   inUse: 'have live consumers, workers or holders at the target: stop them during the restore, or use --exclude PATH',
   unknownScheme: 'have ACLs that the target rejects: configure their schemes at the target',

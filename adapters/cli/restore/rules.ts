@@ -4,6 +4,7 @@
  */
 import { pathLengthMax } from '../../../lib/api/values/size-limits.ts'
 import { ignoring } from '../../../lib/base/errors.ts'
+import { areSame } from '../../../lib/core/tree/acl.ts'
 import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
 import { fromJson } from '../../../lib/recipes/common/context.ts'
@@ -83,7 +84,7 @@ export class RestoreRules implements CopyRules {
     }
     if (found === undefined || (found.mode === wanted.mode && found.ttlMs === wanted.ttlMs)) return 'copy'
     if (there.stat.numChildren === 0) return 'replace'
-    const losesContent = found.mode !== 'persistent' && (node.dataLength > 0 || node.acl !== undefined)
+    const losesContent = found.mode !== 'persistent' && (node.dataLength > 0 || !areSame(source.acl, there.acl))
     return losesContent ? this.#reject('expiring', path) : this.#remark('mode', path, 'copy')
   }
 

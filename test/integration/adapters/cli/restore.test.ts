@@ -282,6 +282,38 @@ describe('import FILE', () => {
     assert.deepEqual(await contentAt('/shop'), before)
   })
 
+  it("keeps a recipe's parent that gets a value before or after the restore", async () => {
+    for (const path of ['/before', '/locked']) await shop.withLock(path, () => shop.setData(path, 1))
+    await shop.queue('/after').put(1)
+    await backUpAndDelete()
+    const lock = await shop.lock('/locked')
+    await assertRejected('/shop', /\/shop\/locked would be deleted later.*set PATH ''/)
+    await cli('set', '/shop/locked', '')
+    await restore()
+    assert.deepEqual([lock.held, (await shop.getMode('/after')).mode], [true, 'container'])
+    await shop.setData('/after', 1)
+    for (const path of ['/before', '/locked', '/after'])
+      assert.deepEqual([await valueAt(path), (await shop.getMode(path)).mode], [1, 'persistent'], path)
+  })
+
+  it('restores tasks in their order and without their assignments', async () => {
+    const tasks = shop.workers('/pictures')
+    for (const id of ['c', 'b', 'a']) await tasks.submit(id, { id })
+    const hang = mock.fn((_: unknown, { signal }: { signal: AbortSignal }) => once(signal, 'abort').then(() => {}))
+    const worker = await tasks.work(hang, { capacity: 1 })
+    await until('a task runs', () => hang.mock.callCount() > 0)
+    await backUp()
+    await shop.delete('/pictures/tasks/k-a')
+    await assertRejected('/shop', /\/shop\/pictures has live consumers, workers/)
+    await worker.close()
+    await restore('/shop/pictures /shop/copy')
+    assert.deepEqual(await namesIn('/copy'), ['tasks'])
+    const ran: unknown[] = []
+    await shop.workers('/copy').work((id) => void ran.push(id), { capacity: 1 })
+    await until('all tasks have run', () => ran.length === 3)
+    assert.deepEqual(ran, ['c', 'b', 'a'])
+  })
+
   it('restores a protected recipe with the ACLs of its ancestors', async () => {
     await coord.addAuth('digest', 'shop:secret')
     await coord.setAcl('/shop', creatorAllAcl)
