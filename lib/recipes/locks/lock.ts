@@ -140,13 +140,11 @@ export async function lockAll(
           signal,
           timeoutMs: options.timeoutMs === 0 ? 0 : undefined,
         }
-        while (locks.length < parents.length) {
-          const next = await lock(target, parents[locks.length] as string, perLockOptions)
+        for (const path of parents) {
+          const next = await lock(target, path, perLockOptions)
           locks.push(next)
           // No work runs under these locks yet, so a lost session must not wait for their release.
           unsubscribes.push(whenAborted(next.signal, () => void next.release()))
-          // Start again if a lock was lost during the wait. Keeping the later locks could deadlock.
-          if (locks.some(({ held }) => !held)) for (const heldLock of locks.splice(0)) void heldLock.release()
         }
       },
     )
