@@ -33,7 +33,8 @@ describe('sessions', () => {
     ] as const)
       assert.equal((await openSession(coord, asked)).timeoutMs, got)
     for (const timeoutMs of [0, -1, 86_400_001]) await assert.rejects(coord.openSession({ timeoutMs }), RangeError)
-    for (const timeoutMs of [0.5, '1' as never]) await assert.rejects(coord.openSession({ timeoutMs }), TypeError)
+    for (const timeoutMs of [Number.NaN, '1' as never])
+      await assert.rejects(coord.openSession({ timeoutMs }), TypeError)
   })
 
   it('an existing session stays connected while other sessions are continually opened', async () => {
