@@ -275,7 +275,7 @@ export const configuration: readonly Scenario[] = [
       for (const founders of [[a, b, c], [a]]) {
         const list = founders.map(({ spec }) => spec.address)
         for (const member of world.members) {
-          if (founders.includes(member)) relist(member, list)
+          relist(member, list)
           restart(member)
           assert.ok(world.runFor(10_000, () => world.isServing()))
         }
