@@ -51,6 +51,7 @@ steps_of() {
       simulated npm run sim -- --start "$START" --seeds 500
       simulated env SEEDS=500 CHURNS=25 npm run test:simulation -- lifetimes.test
       simulated npm run search
+      simulated npx tsx test/simulation/placement/run.ts
       ;;
     simulation)
       simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/

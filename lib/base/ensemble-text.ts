@@ -5,8 +5,8 @@ export function otherEnsembleText(
   own: string,
   { clusterId, addresses }: { readonly clusterId: string; readonly addresses: readonly string[] },
 ): string {
-  const verb = addresses.length === 1 ? 'belongs' : 'belong'
-  return `${addresses.join(', ')} ${verb} to another ensemble, ${clusterId}, which shares neither locks nor data with this ensemble, ${own}`
+  const [subject, verb] = addresses.length === 1 ? ['the member', 'belongs'] : ['the members', 'belong']
+  return `${subject} at ${addresses.join(', ')} ${verb} to another ensemble, ${clusterId}, which shares neither locks nor data with this ensemble, ${own}`
 }
 
 export const otherEnsembleRemedy: string =
@@ -14,3 +14,7 @@ export const otherEnsembleRemedy: string =
 
 export const otherStoreRemedy: string =
   'go back to the previous storage or share option, export a snapshot, and start in another directory with restoreFrom'
+
+export function missingLinkText([one, other]: readonly [string, string]): string {
+  return `the voters ${one} and ${other} have no link to each other, so they cannot elect a leader together`
+}

@@ -14,7 +14,7 @@ export interface ReconfigureOptions {
 
 const changeNames = namesOf<ReconfigureOptions>({ add: true, remove: true, voters: true })
 
-export function changeRequestOf(change: ReconfigureOptions): MembershipRequest {
+export function changeRequestOf(change: ReconfigureOptions): Extract<MembershipRequest, { kind: 'change' }> {
   if (!isObject(change)) throw new TypeError('reconfigure takes { add?, remove?, voters? }')
   checkOptions('reconfigure', change, changeNames)
   const { add = [], remove = [], voters } = change as ReconfigureOptions

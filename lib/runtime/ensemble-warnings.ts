@@ -1,5 +1,5 @@
 /** Warns of conditions that endanger an ensemble which is still serving. Each is reported once while it lasts. */
-import { otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
+import { missingLinkText, otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
 import type { WarningCode } from '../base/warnings.ts'
 import type { MemberExplanation } from './explanation.ts'
 
@@ -12,6 +12,9 @@ interface Condition {
   readonly afterMs: number
 }
 
+/** A condition that ends within this time may be part of an ordinary restart. */
+const restartMs = 60_000
+
 export class EnsembleWarnings {
   readonly #warn: (message: string, code: WarningCode) => void
   /** When to report each current condition. Infinite once it has been reported. */
@@ -21,7 +24,7 @@ export class EnsembleWarnings {
     this.#warn = warn
   }
 
-  check(cluster: string, explanation: MemberExplanation, now: number): void {
+  check(cluster: string, explanation: Partial<MemberExplanation>, now: number): void {
     const previous = this.#dueAt
     this.#dueAt = new Map()
     for (const { key, code, message, afterMs } of conditionsOf(cluster, explanation)) {
@@ -32,9 +35,18 @@ export class EnsembleWarnings {
   }
 }
 
-function* conditionsOf(cluster: string, { otherEnsembles = [] }: MemberExplanation): Generator<Condition> {
+function* conditionsOf(
+  cluster: string,
+  { otherEnsembles = [], missingLinks = [], placement }: Partial<MemberExplanation>,
+): Generator<Condition> {
   for (const other of otherEnsembles) {
     const message = `${otherEnsembleText(cluster, other)}. ${otherEnsembleRemedy}`
     yield { key: `ensemble ${other.clusterId}`, code: 'COORD_WARN_OTHER_ENSEMBLE', message, afterMs: 0 }
   }
+  for (const pair of missingLinks) {
+    const message = `${missingLinkText(pair)}: check the firewall and the advertised addresses`
+    yield { key: `link ${pair.toSorted().join()}`, code: 'COORD_WARN_PARTIAL_PARTITION', message, afterMs: restartMs }
+  }
+  if (placement?.risk !== undefined)
+    yield { key: 'placement', code: 'COORD_WARN_PLACEMENT', message: placement.risk, afterMs: restartMs }
 }

@@ -22,7 +22,7 @@
 
 import { assert } from '../../base/errors.ts'
 import { epochAt, epochMax, epochOf, epochOriginMs, zxidZero } from '../../base/zxid.ts'
-import { areSameFounders, type MemberId, type MemberRecord } from './configuration.ts'
+import { areSameFounders, defaultSeats, type MemberId, type MemberRecord } from './configuration.ts'
 import { ConfigurationHistory } from './configuration-history.ts'
 import { isElectable } from './election.ts'
 import { type Epochs, foundedConfigurations, type MembershipState } from './membership-state.ts'
@@ -36,8 +36,6 @@ import type { BootstrapAttempt, Outside, Role } from './roles.ts'
 import type { BootstrapSnapshot, RestoredSnapshot } from './state-machine.ts'
 import { AckWatermarks } from './watermarks.ts'
 import type { Link, Zab } from './zab.ts'
-
-const seatsDefault = 5
 
 /**
  * Returns the ensemble's bootstrap time in milliseconds. This is the wall-clock time or the timestamp derived from the
@@ -228,7 +226,7 @@ function preparationOf(zab: Zab, members: readonly MemberRecord[], epoch: number
   // Build the cluster id with `join`, which produces a flat string. A template literal would produce a V8 rope, which
   // is slower to compare, and the id is compared in every step.
   const cluster = [zab.id.slice(0, 16), zab.wallMs.toString(36), zab.nextAttempt()].join('-')
-  const seats = zab.options.seats ?? seatsDefault
+  const seats = zab.options.seats ?? defaultSeats
   return {
     cluster,
     epoch,

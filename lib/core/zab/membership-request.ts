@@ -3,6 +3,7 @@
  * resends its request in every new term until it gets a reply.
  */
 import type { ErrorCode } from '../../base/errors.ts'
+import { featureLevels } from './features.ts'
 
 /** Assigns a role to the named member. */
 export interface MemberChoice {
@@ -17,6 +18,8 @@ export type MembershipRequest =
       readonly add: readonly MemberChoice[]
       readonly remove: readonly string[]
       readonly seats: number | undefined
+      /** Set if the library made the request, so that placement may revise it. Requires feature level 8. */
+      readonly isAutomatic?: boolean | undefined
     }
   /** Transfers leadership to the named member, or to any other voter if `name` is undefined. */
   | { readonly kind: 'transfer'; readonly name: string | undefined }
@@ -28,6 +31,11 @@ export type MembershipRequest =
   | { readonly kind: 'close' }
   /** Checks whether the remaining voters would form a quorum if the sender stopped now. */
   | { readonly kind: 'mayStop' }
+
+/** Returns a change that the library requests for its own purposes, in an ensemble at the given feature level. */
+export function automaticChange(level: number, add: readonly MemberChoice[], seats?: number): MembershipRequest {
+  return { kind: 'change', add, remove: [], seats, isAutomatic: level >= featureLevels['0.6.0'] || undefined }
+}
 
 /**
  * The result of a membership request. `code` is undefined on success; otherwise `reason` has a human-readable

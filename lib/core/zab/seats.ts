@@ -6,15 +6,15 @@
  * - Vacant seats are filled up to the target number of voters. The number stays odd, because an even number tolerates
  *   no additional failure. A single voter therefore grows directly to three.
  * - A voter that has been absent for a long time is replaced by an observer that has been up to date for a while, one
- *   voter at a time. If there is no such observer, the absent voter keeps its seat. The voter set never shrinks
- *   automatically, so a series of failures cannot give control to a minority of the original voters. An ensemble with a
- *   bootstrap lease is the exception (healing.ts).
+ *   voter at a time. If there is no such observer, the absent voter keeps its seat. These rules never shrink the
+ *   voter set, so a series of failures cannot give control to a minority of the original voters. Only healing.ts and
+ *   placement.ts do.
  * - Founders (the bootstrap members) have priority, because every quorum must include a founder. A returning founder
- *   takes the seat of a non-founder.
+ *   takes the seat of a non-founder, unless an operator promoted that voter.
  * - A member that asked to be an observer, or that an operator demoted, is never promoted.
  */
 import { type Configuration, hasFounder, type MemberId, type MemberRecord, membersOf } from './configuration.ts'
-import type { PreferredRole } from './message.ts'
+import type { Place, PreferredRole } from './message.ts'
 
 /** The leader's view of which members are present. The leader itself is always present. */
 export interface Attendance {
@@ -27,6 +27,8 @@ export interface Attendance {
   hasFailed(id: MemberId): boolean
   /** Returns the role that the member has requested, or undefined if the member is not connected. */
   preferredRoleOf(id: MemberId): PreferredRole | undefined
+  /** Returns the place that the member last announced to this process, if any. */
+  placeOf?(id: MemberId): Place | undefined
 }
 
 /** Returns the configuration after the next automatic change to the voter set, or undefined if no change is needed. */
@@ -44,7 +46,9 @@ export function nextSeating(configuration: Configuration, attendance: Attendance
 export function candidatesOf(configuration: Configuration, attendance: Attendance): readonly MemberRecord[] {
   const { observers, pinned, founders } = configuration
   const rank = ({ id, address }: MemberRecord): number =>
-    (founders.includes(address) ? 0 : 2) + (attendance.preferredRoleOf(id) === 'voter' ? 0 : 1)
+    (founders.includes(address) ? 0 : 4) +
+    (attendance.preferredRoleOf(id) === 'voter' ? 0 : 2) +
+    Number(attendance.placeOf?.(id)?.isDurable === false)
   const mayVote = ({ id, name }: MemberRecord): boolean => {
     const preferredRole = attendance.preferredRoleOf(id)
     return attendance.isStable(id) && (preferredRole === 'auto' || preferredRole === 'voter') && !pinned.includes(name)
@@ -94,11 +98,17 @@ function seatFounder(
 }
 
 /**
- * Returns the best voter to demote, preferring an absent voter. Never returns the leader or a founder (bootstrap
- * member).
+ * Returns the best voter to demote, preferring an absent voter. Never returns the leader, a founder (bootstrap
+ * member) or a voter that `spared` names.
  */
-export function leastNeeded({ voters, founders }: Configuration, attendance: Attendance): MemberRecord | undefined {
-  const others = voters.filter(({ id, address }) => id !== attendance.leader && !founders.includes(address))
+export function leastNeeded(
+  { voters, founders, chosen = [] }: Configuration,
+  attendance: Attendance,
+  spared: readonly string[] = chosen,
+): MemberRecord | undefined {
+  const others = voters.filter(
+    ({ id, name, address }) => id !== attendance.leader && !founders.includes(address) && !spared.includes(name),
+  )
   return others.find(({ id }) => !attendance.isPresent(id)) ?? others.at(-1)
 }
 
@@ -142,7 +152,8 @@ export function withoutVoter(configuration: Configuration, id: MemberId, attenda
 
 /**
  * Resizes the voter set to `size`, or as close to `size` as the candidates allow. When shrinking, keeps voters in this
- * order of priority: one founder (every quorum needs one), the leader, connected voters, other founders.
+ * order of priority: one founder (every quorum needs one), the leader, connected voters, those that an operator
+ * promoted, other founders.
  */
 export function withVoters(
   configuration: Configuration,
@@ -150,9 +161,12 @@ export function withVoters(
   attendance: Attendance,
   candidates: readonly MemberRecord[],
 ): Configuration {
-  const { voters, founders } = configuration
-  const rank = ({ id, address }: MemberRecord): number =>
-    (id === attendance.leader ? 0 : 4) + (attendance.isPresent(id) ? 0 : 2) + (founders.includes(address) ? 0 : 1)
+  const { voters, founders, chosen = [] } = configuration
+  const rank = ({ id, name, address }: MemberRecord): number =>
+    (id === attendance.leader ? 0 : 8) +
+    (attendance.isPresent(id) ? 0 : 4) +
+    (chosen.includes(name) ? 0 : 2) +
+    (founders.includes(address) ? 0 : 1)
   // An ensemble with a bootstrap lease has no founding members. Its replicas are interchangeable and a rolling deploy
   // stops the oldest first, so prefer to keep the most recently promoted voters.
   const ranked = (founders.length === 0 ? voters.toReversed() : [...voters]).sort((a, b) => rank(a) - rank(b))

@@ -2,6 +2,7 @@
 import { follow } from '../../base/aborts.ts'
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
+import { automaticChange } from '../../core/zab/membership-request.ts'
 import type { MemberOptions } from '../member-options.ts'
 import { type ArchiveStore, describeFailure } from './archive-store.ts'
 import { SoleVoter, type SoleVoterContext } from './sole-voter.ts'
@@ -126,8 +127,7 @@ export class Failover {
       warn(
         `the leader cannot write to the archive (${store.description}): ${confirmations.failure}. This replica has access, and is requesting the leadership`,
       )
-      if (!zab.isVoter)
-        await request({ kind: 'change', add: [{ name, role: 'voter' }], remove: [], seats: undefined }, signal)
+      if (!zab.isVoter) await request(automaticChange(zab.level, [{ name, role: 'voter' }]), signal)
       await request({ kind: 'transfer', name }, signal)
       return true
     } catch {

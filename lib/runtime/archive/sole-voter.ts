@@ -4,7 +4,7 @@
  */
 import { sleep } from '../../base/sleep.ts'
 import type { Peer } from '../../core/peer.ts'
-import type { MembershipRequest } from '../../core/zab/membership-request.ts'
+import { automaticChange, type MembershipRequest } from '../../core/zab/membership-request.ts'
 import type { MemberOptions } from '../member-options.ts'
 import type { Confirmations } from './confirmations.ts'
 
@@ -48,7 +48,8 @@ export class SoleVoter {
    * Requests run in order and outlast the term. If the only voter crashes between the two, its ensemble ends anyway.
    */
   #demoteFollower(usualSeats: number): void {
+    const { level } = this.#context.peer().zab
     for (const seats of [1, usualSeats])
-      this.#context.request({ kind: 'change', add: [], remove: [], seats }, this.#stopping).catch(() => {})
+      this.#context.request(automaticChange(level, [], seats), this.#stopping).catch(() => {})
   }
 }

@@ -37,7 +37,10 @@ describe('a misconfigured process @slow', () => {
       const message = new RegExp(`${healthy}.*${stray}.*move their data directories aside`)
       await assert.rejects(deployment.start('c', abc, { disk: 'new' }), { ...differs, message })
       await assertServing('a', 'b')
-      assert.match(deployment.warnings('COORD_WARN_OTHER_ENSEMBLE').join(), /[ab]: mem:\/\/c belongs to another/)
+      assert.match(
+        deployment.warnings('COORD_WARN_OTHER_ENSEMBLE').join(),
+        /[ab]: the member at mem:\/\/c belongs to another/,
+      )
       await deployment.start('c', '', { disk: 'new' })
       assert.ok(await deployment.until(deployment.coord('c').exists('/own')))
     })

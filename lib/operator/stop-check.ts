@@ -1,0 +1,59 @@
+/** Selects the members that a planned stop affects, and explains the verdict. */
+import { missingLinkText } from '../base/ensemble-text.ts'
+import { CoordError } from '../base/errors.ts'
+import type { Coord } from '../coord/coord.ts'
+import type { MemberView } from '../coord/ensemble-member.ts'
+
+/** The members to stop: those that are named, those on a machine, and those in a zone. */
+export interface StopSelection {
+  readonly members?: readonly string[] | undefined
+  /** The name of a machine, or of a member that runs on it. */
+  readonly machine?: string | undefined
+  readonly zone?: string | undefined
+}
+
+export function memberNamed({ member: { members } }: Coord<unknown>, name: string): MemberView {
+  const found = members.find((member) => member.name === name)
+  if (found === undefined)
+    throw unknown(
+      'member',
+      name,
+      members.map((member) => member.name),
+    )
+  return found
+}
+
+/** Returns the selected members. A voter whose machine or zone is unknown counts as selected. */
+export function selectMembers(
+  coord: Coord<unknown>,
+  { members = [], machine, zone }: StopSelection,
+): readonly MemberView[] {
+  const places = coord.explain().placement?.members ?? []
+  const placeOf = (name: string | undefined): (typeof places)[number] | undefined =>
+    places.find((place) => place.name === name)
+  const selected = new Set(members.map((name) => memberNamed(coord, name).name))
+  for (const [label, value] of [
+    ['machine', placeOf(machine)?.machine ?? machine],
+    ['zone', zone],
+  ] as const) {
+    if (value === undefined) continue
+    const known = places.flatMap((place) => place[label] ?? [])
+    if (!known.includes(value)) throw unknown(label, value, known)
+    for (const { name, voter } of coord.member.members) {
+      const own = placeOf(name)?.[label]
+      if (own === value || (own === undefined && voter)) selected.add(name)
+    }
+  }
+  return coord.member.members.filter(({ name }) => selected.has(name))
+}
+
+/** Explains why the remaining voters form no quorum. */
+export function noQuorumReason(coord: Coord<unknown>): string {
+  const { missingLinks = [] } = coord.explain()
+  return ['the other voters that are up to date do not form a quorum', ...missingLinks.map(missingLinkText)].join('; ')
+}
+
+function unknown(kind: string, value: string, known: readonly string[]): CoordError {
+  const list = [...new Set(known)].join(', ') || 'none'
+  return new CoordError('COORD_BAD_ARGUMENTS', `unknown ${kind} ${JSON.stringify(value)} (known ${kind}s: ${list})`)
+}
