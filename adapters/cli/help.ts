@@ -57,7 +57,7 @@ export function overview(): string {
 
 function placeholderOf(argument: Argument): string {
   if (typeof argument === 'string') return argument
-  const text = argument.choices?.join('|') ?? argument.name
+  const text = `${argument.choices?.join('|') ?? argument.name}${argument.isRepeated === true ? '...' : ''}`
   return argument.isOptional === true ? `[${text}]` : text
 }
 

@@ -53,7 +53,7 @@ export function validate(name: string, { forms }: CommandInfo, { args, flags, re
   // subcommand with a missing id, not a request to show the job "cancel".
   const selected = forms.filter((form) => form.args.some((argument, index) => argument === args[index]))
   const candidates = selected.length > 0 ? selected : forms.filter((form) => !hasSubcommand(form))
-  const form = candidates.find((candidate) => args.length <= candidate.args.length)
+  const form = candidates.find((candidate) => args.length <= candidate.args.length || isOpenEnded(candidate))
   if (form === undefined) {
     const unknown = selected.length > 0 ? undefined : unknownSubcommand(forms, args)
     if (unknown !== undefined) throw usageError(unknown, forms)
@@ -76,6 +76,9 @@ export function validate(name: string, { forms }: CommandInfo, { args, flags, re
 }
 
 const hasSubcommand = ({ args }: Form): boolean => args.some((argument) => typeof argument === 'string')
+
+const isOpenEnded = ({ args }: Form): boolean =>
+  args.some((argument) => typeof argument !== 'string' && argument.isRepeated)
 
 const accepts = ({ flags = {} }: Form, flag: string): boolean => Object.hasOwn(flags, flag)
 

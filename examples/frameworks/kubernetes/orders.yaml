@@ -46,6 +46,14 @@ spec:
         app: orders
     spec:
       terminationGracePeriodSeconds: 30
+      # Prefer one pod per node, so that a node failure leaves a majority running.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: orders
       containers:
         - name: orders
           image: registry.example/orders:1
