@@ -9,6 +9,7 @@ import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
 import { type KnownIds, mayForget } from './budget.ts'
 import type { HostileTransport } from './hostile-transport.ts'
+import { reportedPlacement } from './machines.ts'
 import type { Fault, FaultOf } from './plan.ts'
 import type { Recorder } from './recorder.ts'
 import { strayStore } from './strays.ts'
@@ -211,6 +212,8 @@ export class Faults {
         return this.#damage(fault)
       case 'stray':
         return this.#stray(fault)
+      case 'machine-failure':
+        return this.#failMachine(fault)
       case 'join':
         return this.#join(fault)
       case 'expire':
@@ -477,6 +480,17 @@ export class Faults {
       this.#demandQuorumWithout([machine], status.cluster)
     })
     return true
+  }
+
+  #failMachine({ machine, silently }: FaultOf<'machine-failure'>): boolean {
+    const { machines } = this.#chaos
+    const host = this.#name(machine)
+    if (reportedPlacement(machines)?.criticalMachines?.includes(host) !== false) return false
+    const cluster = machines.find(({ isUp, member }) => isUp && member?.status?.serving)?.member?.status?.cluster ?? ''
+    const victims = machines.filter(({ name, isUp }) => isUp && name.split(':')[0] === host)
+    for (const victim of victims) this.#stop(victim, { kept: 0, silently })
+    this.#demandQuorumWithout(victims, cluster)
+    return victims.length > 0
   }
 
   /** Requires that the ensemble serves without the machines that have just stopped, and then starts those again. */

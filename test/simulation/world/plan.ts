@@ -55,6 +55,8 @@ export interface EnsemblePlan {
   readonly durable: readonly boolean[]
   /** For each observer, whether it has a disk. If there are observers, only the founders vote. */
   readonly observers?: readonly boolean[]
+  /** Further members, each on the machine of a founder. They vote if the leader chooses them. */
+  readonly neighbours?: readonly { readonly of: number; readonly durable: boolean }[]
   readonly networkDelayMs: DelayRange
   /** The bandwidth of every link. */
   readonly bytesPerMs?: number
@@ -118,6 +120,8 @@ export type Fault =
   | Kinds<'bit-flip', { machine: number; where: number; forMs: number }>
   /** A misconfigured process takes the place of the machine's member (strays.ts). */
   | Kinds<'stray', { machine: number; mistake: Mistake; forMs: number }>
+  /** All members on a founder's machine fail, provided that the leader reports that the ensemble would survive. */
+  | Kinds<'machine-failure', { machine: number; silently: boolean }>
   | Kinds<'join', { durable: boolean }>
   /** Transfers leadership to the most up-to-date member. */
   | Kinds<'transfer', { machine: number }>

@@ -18,6 +18,7 @@ import { Faults } from './faults.ts'
 import type { History } from './history.ts'
 import { Holder, Resource } from './holders.ts'
 import { HostileTransport } from './hostile-transport.ts'
+import { reportedPlacement } from './machines.ts'
 import { textOf } from './model/text.ts'
 import type { EnsemblePlan, Plan } from './plan.ts'
 import { Recipe } from './recipes.ts'
@@ -108,6 +109,8 @@ class Run {
     })
     const founders = ensemble.durable.map((durable, index) => this.world.addMachine(names[index] ?? '', durable))
     this.#machines = [...founders, ...observers.map((durable, index) => this.world.addMachine(`o${index}`, durable))]
+    for (const [index, { of, durable }] of (ensemble.neighbours ?? []).entries())
+      this.#machines.push(this.world.addMachine(`${names[of]}:${index}`, durable))
     this.#clients = plan.clients.map(
       (client, index) => new WorldClient(this.world, this.recorder, this.#machines, client, `c${index}`),
     )
@@ -213,6 +216,13 @@ class Run {
     await this.#demand('a leader that serves every member', slowestSyncMs + servingMs, () => this.#isServing())
     await this.#demand('an answer to every call', restMs, this.#everyAnswer())
     await this.#demand('every seat taken by its member', restMs, () => this.#isSeated())
+    // Where stored and in-memory members mix, durability can take precedence over placement.
+    if (this.#plan.ensemble.neighbours && new Set(this.#machines.map(({ disk }) => disk.durable)).size === 1)
+      await this.#demand(
+        'spread voters',
+        restMs,
+        () => reportedPlacement(this.#machines)?.criticalMachines?.length === 0,
+      )
     for (const recipe of this.#recipes) await recipe.rest()
     for (const one of [...this.#holders, ...this.#clients]) void one.end()
     await this.#demand('the end of sessions that nobody has', slowestSyncMs + restMs, () => this.#isTidy())

@@ -3,6 +3,7 @@
  * seed varies the rest.
  */
 import { Random } from '../../../lib/testing/random.ts'
+import { machines } from './machines.ts'
 import { operatedWorkloads } from './operators/index.ts'
 import type { ClientPlan, Fault, FaultKind, HolderPlan, Operation, Plan, WatcherPlan } from './plan.ts'
 import { strays } from './strays.ts'
@@ -408,7 +409,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   operators,
   deploys,
   strays,
+  machines,
 }
 
 /** The plans of `npm run world`. Most are random; the rest have faults that random ones must not be combined with. */
-export const mixed: Scenario = (seed) => (seed % 8 === 7 ? strays : planOf)(seed)
+export const mixed: Scenario = (seed) => (({ 6: machines, 7: strays })[seed % 8] ?? planOf)(seed)

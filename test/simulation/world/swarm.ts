@@ -114,6 +114,10 @@ const kinds: { readonly [K in FaultKind]: { readonly everyMs: number; readonly d
     everyMs: Number.POSITIVE_INFINITY,
     draw: (random, n) => ({ machine: oneOf(random, n), mistake: random.pick(mistakes), forMs: 12_000 }),
   },
+  'machine-failure': {
+    everyMs: Number.POSITIVE_INFINITY,
+    draw: (random, n) => ({ machine: oneOf(random, n), silently: random.chance(0.5) }),
+  },
   join: { everyMs: 50_000, draw: (random) => ({ durable: random.chance(0.5) }) },
   expire: { everyMs: 12_000, draw: (random) => ({ client: random.between(0, 9) }) },
 }
@@ -124,6 +128,7 @@ export const faultKinds: readonly FaultKind[] = Object.keys(kinds) as FaultKind[
 export const expectedHits: readonly string[] = [
   ...faultKinds.filter((kind) => Number.isFinite(kinds[kind].everyMs)),
   ...mistakes,
+  'machine-failure',
   'frame lost',
   'frame repeated',
   'frame reordered',
