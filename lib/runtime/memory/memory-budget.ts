@@ -1,4 +1,5 @@
 /** A member's own memory budget: its default, its usage, and the warnings that precede a rejection. */
+import { usageHint } from '../../base/budget-error.ts'
 import { bytesText } from '../../base/byte-text.ts'
 import {
   backlogShare,
@@ -90,7 +91,7 @@ export class MemoryBudget {
         Math.floor(Math.min(this.#restartLimit.heap, this.#restartLimit.memory / (1 + reserveShare)) / MiB),
       )
       this.#warn(
-        `the data takes about ${bytesText(used.memory)}, and a restart can need a second copy, which no longer fits in this process. Give the process more memory, or delete data and set memoryBudget to at most ${safe} * 2 ** 20`,
+        `the data takes about ${bytesText(used.memory)}, and a restart can need a second copy, which no longer fits in this process. Give the process more memory, or delete data and set memoryBudget to at most ${safe} * 2 ** 20. ${usageHint}`,
       )
     }
     const share = memoryShareOf(used, this.limit)
@@ -98,7 +99,7 @@ export class MemoryBudget {
     const isFull = this.#crosses('full', share / backlogShare)
     if (!isEarly && !isFull) return
     this.#warn(
-      `the data takes ${Math.floor(100 * share)}% of this member's memoryBudget (${describeMemory(used, this.limit)}). Long queues reject new work from ${100 * backlogShare}%, and all growth is rejected from 100%. Drain the queues, delete data or raise that limit`,
+      `the data takes ${Math.floor(100 * share)}% of this member's memoryBudget (${describeMemory(used, this.limit)}). Long queues reject new work from ${100 * backlogShare}%, and all growth is rejected from 100%. Drain the queues, delete data or raise that limit. ${usageHint}`,
     )
   }
 

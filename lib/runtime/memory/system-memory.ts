@@ -1,5 +1,6 @@
 /** Reads the hard memory limits of this process. */
 import { readFileSync } from 'node:fs'
+import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
 import { hasHeapLimit, isNode, mayInspectSystem } from '../../base/platform.ts'
@@ -28,15 +29,38 @@ function limitFrom(read: () => unknown): number {
   }
 }
 
-/** `heap_size_limit` includes the young generation, which cannot hold the tree. */
 function readOldSpaceLimit(): number {
-  const { heap_size_limit: limit } = getHeapStatistics()
-  const flags = isNode() ? `${process.env['NODE_OPTIONS']} ${process.execArgv.join(' ')}` : ''
-  const stated = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]) * MiB
-  // The application may have set NODE_OPTIONS only for its children, so a flag must be close to the real limit.
-  if (stated <= limit && stated >= limit - youngGenerationMax) return stated
-  const young = (resourceLimits?.maxYoungGenerationSizeMb ?? 0) * MiB
-  return limit - (young > 0 && young < limit ? young : Math.min(youngGenerationMax, 0.05 * limit))
+  return oldSpaceLimitOf(getHeapStatistics().heap_size_limit, {
+    flags: isNode() ? `${process.env['NODE_OPTIONS']} ${process.execArgv.join(' ')}` : '',
+    workerYoungBytes: (resourceLimits?.maxYoungGenerationSizeMb ?? 0) * MiB,
+    readMemoryBytes: () => {
+      const constraint = limitFrom(() => process.constrainedMemory())
+      return constraint === none ? totalmem() : constraint
+    },
+  })
+}
+
+interface HeapSettings {
+  readonly flags: string
+  /** The size of a worker thread's young generation, or 0. */
+  readonly workerYoungBytes: number
+  /** Returns the memory to which a percentage refers. */
+  readonly readMemoryBytes: () => number
+}
+
+/** Subtracts the young generation, which cannot hold the tree, from `heap_size_limit`. */
+export function oldSpaceLimitOf(limit: number, { flags, workerYoungBytes, readMemoryBytes }: HeapSettings): number {
+  const numberOf = (flag: string): number =>
+    Number([...flags.replaceAll('_', '-').matchAll(new RegExp(`${flag}[= ]"?([\\d.]+)`, 'g'))].at(-1)?.[1] ?? 0)
+  const percentage = numberOf('--max-old-space-size-percentage')
+  const stated =
+    MiB * (percentage > 0 ? Math.floor((percentage * readMemoryBytes()) / 100 / MiB) : numberOf('--max-old-space-size'))
+  // V8 reserves three semi-spaces, and rounds their size up to a power of two.
+  const statedYoung = 3 * MiB * 2 ** Math.ceil(Math.log2(numberOf('--max-semi-space-size')))
+  // The application may have set NODE_OPTIONS only for its children, so a flag must agree with the real limit.
+  if (stated > 0 && stated <= limit && stated >= limit - Math.max(statedYoung, youngGenerationMax)) return stated
+  const young = [statedYoung, workerYoungBytes].find((bytes) => bytes > 0 && bytes < limit)
+  return limit - (young ?? Math.min(youngGenerationMax, 0.05 * limit))
 }
 
 function readIfExists(path: string): string | undefined {

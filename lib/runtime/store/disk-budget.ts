@@ -2,6 +2,7 @@
  * Keeps room on a store's volume for the next checkpoint. Only a checkpoint shortens the log, and it is written beside
  * the previous checkpoint. The data may therefore take half of the space that the log leaves.
  */
+import { usageHint } from '../../base/budget-error.ts'
 import { bytesText } from '../../base/byte-text.ts'
 import { unlimited } from '../../core/zab/budgets.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
@@ -50,8 +51,9 @@ export class DiskBudget {
   #isLow = false
   #timer: Timer | undefined
 
-  constructor({ storage, clock, memoryBudget }: MemberOptions, handlers: DiskBudgetHandlers) {
-    this.#measureSpace = memoryBudget === Number.POSITIVE_INFINITY ? undefined : storage.measureSpace?.bind(storage)
+  constructor({ storage, clock, memoryBudget, diskBudget }: MemberOptions, handlers: DiskBudgetHandlers) {
+    const isOff = [memoryBudget, diskBudget].includes(Number.POSITIVE_INFINITY)
+    this.#measureSpace = isOff ? undefined : storage.measureSpace?.bind(storage)
     this.#clock = clock
     this.#handlers = handlers
   }
@@ -109,7 +111,7 @@ export class DiskBudget {
     const isLow = dataBytes >= (this.#isLow ? 0.8 : 1) * warningShare * this.bytes
     if (isLow && !this.#isLow)
       this.#handlers.warn(
-        `the store's volume is enough for ${bytesText(this.bytes)} of data, and the data takes about ${bytesText(dataBytes)}. A store needs room for further copies of its data, and for the log: enlarge the volume or delete data, or growth will be rejected`,
+        `the store's volume is enough for ${bytesText(this.bytes)} of data, and the data takes about ${bytesText(dataBytes)}. A store needs room for further copies of its data, and for the log: enlarge the volume or delete data, or growth will be rejected. ${usageHint}`,
       )
     this.#isLow = isLow
     if (!isLow) this.stop()

@@ -7,6 +7,7 @@
  */
 
 import { backoffMs } from '../../base/backoff.ts'
+import { usageHint } from '../../base/budget-error.ts'
 import { bytesText } from '../../base/byte-text.ts'
 import { CoordError, hasCode, messageOf } from '../../base/errors.ts'
 import { type Zxid, zxidZero } from '../../base/zxid.ts'
@@ -233,7 +234,7 @@ export class MemberStore {
     if (this.#hasWarnedOfCheckpoint) return true
     this.#hasWarnedOfCheckpoint = true
     this.#handlers.warn(
-      `a checkpoint of about ${bytesText(sizes.next)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it`,
+      `a checkpoint of about ${bytesText(sizes.next)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it. ${usageHint}`,
     )
     return true
   }

@@ -1,6 +1,7 @@
 /** Members whose volumes are too small for their data or for a checkpoint. */
 import assert from 'node:assert/strict'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
 import type { StorageChange } from '../../../lib/ports/storage.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 
@@ -118,6 +119,16 @@ describe('a shortage of disk space @slow', () => {
     const [coord] = ensemble.coords
     await ensemble.until(coord.create('/a', new Uint8Array(600_000)))
     assert.equal(await ensemble.until(coord.create('/b')), '/b')
+  })
+
+  it('keeps the memory budget with diskBudget: Infinity', async () => {
+    setFreeBytes([MiB])
+    const options = { size: 1, durable: true, memoryBudget: MiB, diskBudget: Infinity } as const
+    await using ensemble = await TestEnsemble.create<1, unknown>(options)
+    const [coord] = ensemble.coords
+    for (const path of ['/a', '/b']) await ensemble.until(coord.create(path, new Uint8Array(600_000)))
+    await ensemble.until(assert.rejects(coord.create('/c'), /the memoryBudget of member.*embedded-coord du/))
+    await assert.rejects(joinEnsemble({ diskBudget: MiB }), /^RangeError: diskBudget must be Infinity/)
   })
 
   it('postpones a checkpoint that does not fit until data is deleted', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { noBudget } from '../../../../lib/core/zab/budgets.ts'
 import { MemoryBudget } from '../../../../lib/runtime/memory/memory-budget.ts'
-import { hardLimitOf } from '../../../../lib/runtime/memory/system-memory.ts'
+import { hardLimitOf, oldSpaceLimitOf } from '../../../../lib/runtime/memory/system-memory.ts'
 
 const MiB = 2 ** 20
 const memoryLimits = { heap: 256 * MiB, memory: 512 * MiB }
@@ -14,7 +14,7 @@ describe("a member's memory budget", () => {
     budget.check(sizeOf(105))
     assert.equal(warnings.length, 0)
     for (const mib of [106, 104, 120]) budget.check(sizeOf(mib))
-    assert.match(warnings.join('\n'), /^.*set memoryBudget to at most 105 \* 2 \*\* 20$/)
+    assert.match(warnings.join('\n'), /^.*set memoryBudget to at most 105 \* 2 \*\* 20\. `embedded-coord du` .*$/)
     assert.deepEqual(
       [185, 200, 215].map((mib) => budget.usageOf(sizeOf(mib)).rejects),
       [undefined, 'backlog', 'growth'],
@@ -52,5 +52,26 @@ describe("the container's memory limit", () => {
       const read = (path: string) =>
         path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')]
       assert.equal(hardLimitOf(reported, read), expected)
+    })
+})
+
+describe('the limit of the old space', () => {
+  const cases = [
+    ['--max-old-space-size=256', 304, 256],
+    ['--max-old-space-size=256 --max-semi-space-size=128', 640, 256],
+    ['--max_old_space_size=64 --max_semi_space_size=100', 448, 64],
+    ['--max-semi-space-size=128', 896, 512],
+    ['--max-old-space-size-percentage=2.5', 392, 200],
+    ['--max-old-space-size-percentage 5 --max-old-space-size=500', 592, 400],
+    ['--max-old-space-size=64 --max-old-space-size=128', 176, 128],
+    // These flags were set only for child processes.
+    ['--max-old-space-size=64', 2000, 1900],
+    ['--max-semi-space-size=1024', 2000, 1900],
+    ['', 100, 95],
+  ] as const
+  for (const [flags, heapMiB, expectedMiB] of cases)
+    it(`is ${expectedMiB} of ${heapMiB} MiB with "${flags}"`, () => {
+      const settings = { flags, workerYoungBytes: 0, readMemoryBytes: () => 8000 * MiB }
+      assert.equal(oldSpaceLimitOf(heapMiB * MiB, settings) / MiB, expectedMiB)
     })
 })
