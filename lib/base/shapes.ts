@@ -26,7 +26,7 @@ export interface Shape {
 /** The default size limit in bytes for a scalar value. Numbers, booleans and `undefined` need at most nine bytes. */
 const small = 64
 
-const leaf = (accepts: (value: unknown) => boolean, bytesMax: number = small): Shape => ({
+export const leaf = (accepts: (value: unknown) => boolean, bytesMax: number = small): Shape => ({
   accepts,
   schema: { kind: 'leaf', bytesMax },
 })
@@ -50,6 +50,9 @@ export const wholeText = (lengthMax: number): Shape =>
 export const boolean: Shape = leaf((value) => typeof value === 'boolean')
 export const integer: Shape = leaf((value) => Number.isSafeInteger(value))
 export const natural: Shape = leaf((value) => Number.isSafeInteger(value) && (value as number) >= 0)
+export const number: Shape = leaf((value) => typeof value === 'number' && !Number.isNaN(value))
+export const bigint: Shape = leaf((value) => typeof value === 'bigint')
+export const anyText: Shape = text(Number.POSITIVE_INFINITY)
 /** A timestamp in milliseconds, on any clock. */
 export const time: Shape = leaf((value) => Number.isFinite(value))
 /** A non-negative 64-bit integer, such as a zxid or a session id. */
@@ -85,14 +88,17 @@ export const list = ({ accepts, schema }: Shape, countMax: number): Shape => ({
   schema: { kind: 'list', item: schema, countMax },
 })
 
+export const anyList = (item: Shape): Shape => list(item, Number.POSITIVE_INFINITY)
+
 /** An object with a shape for each field of `T`. Unknown fields, which newer versions may send, are skipped. */
 export const object = <T extends object>(fields: { readonly [K in keyof T]-?: Shape }): Shape => {
   const shapes = Object.entries<Shape>(fields)
+  const checks = shapes.map(([name, { accepts }]) => ({ name, accepts }))
   return {
     accepts: (value) =>
       typeof value === 'object' &&
       value !== null &&
-      shapes.every(([name, { accepts }]) => accepts((value as Record<string, unknown>)[name])),
+      checks.every(({ name, accepts }) => accepts((value as Record<string, unknown>)[name])),
     schema: { kind: 'object', fields: new Map(shapes.map(([name, { schema }]) => [name, schema])) },
   }
 }

@@ -13,13 +13,14 @@ import type { Clock, Timer } from '../ports/clock.ts'
 import type { MemberReading } from '../ports/metrics.ts'
 import type { SessionFactory } from '../ports/session-link.ts'
 import type { Channel } from '../remote/protocol/channel.ts'
+import { openValidated } from '../remote/protocol/validated-channel.ts'
 import type { MemberExplanation } from '../runtime/explanation.ts'
 import type { MembershipRequest, Status } from '../runtime/member.ts'
 import type { MemberMetrics } from '../runtime/metrics.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
 import { LagAwareTimer } from '../runtime/time/lag-aware-timer.ts'
 import { StallWatch } from '../runtime/time/stall-watch.ts'
-import type { ChannelRequest, MemberView, Settled } from './member-view.ts'
+import { type ChannelRequest, type MemberView, type Settled, statusMessage } from './member-view.ts'
 
 /** The thread or process that runs the member, as seen by the proxy. */
 export interface MemberRunner {
@@ -275,15 +276,15 @@ export class MemberProxy<Message extends { readonly kind: string } = never> impl
     while (!signal.aborted) {
       try {
         const channel = await this.#dial({ kind: 'look' })
-        await new Promise<void>((closed) => {
-          channel.open({
-            // Skip validation, because the sender is trusted: it is a thread or process of the same application,
-            // although it may run a different release.
-            message: (message) => this.#onMessage(message as MemberView | Settled | Message, settled),
-            closed: () => closed(),
+        const isMalformed = await new Promise<boolean>((end) => {
+          openValidated<MemberView | Settled | Message>(channel, statusMessage, {
+            message: (message) => this.#onMessage(message, settled),
+            malformed: () => end(true),
+            closed: () => end(false),
           })
         })
         this.#noteSilence()
+        if (isMalformed) await sleep(this.#clock, redialMs)
       } catch {
         // Reconnect after a short delay without reporting the error. If the member stays unreachable, each session
         // reports the failure when it times out.
@@ -336,13 +337,13 @@ export class MemberProxy<Message extends { readonly kind: string } = never> impl
   }
 
   #show(view: MemberView): void {
-    const before = JSON.stringify(this.#known.members)
+    const hasOtherMembers = JSON.stringify(view.members) !== JSON.stringify(this.#known.members)
     this.#known = view
     this.#isAnswering = true
     this.#silenceTimer.set(this.#clock.now() + silenceMaxMs)
     for (const [name, seconds] of view.own?.durations ?? []) this.metrics.add(name, seconds * 1000)
     if (view.status !== undefined) this.view.onStatus(view.status)
-    if (JSON.stringify(view.members) !== before) this.view.onMembers(view.members)
+    if (hasOtherMembers) this.view.onMembers(view.members)
   }
 }
 

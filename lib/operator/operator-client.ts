@@ -1,8 +1,16 @@
 /** The client side of `OperatorServer`. It sends operator requests to one member over an authenticated channel. */
 import { CoordError } from '../base/errors.ts'
+import { anyText, number, object, optional, where } from '../base/shapes.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Channel } from '../remote/protocol/channel.ts'
+import { openValidated } from '../remote/protocol/validated-channel.ts'
 import type { Failure, OperatorResponse, TimedOperatorCall } from './server.ts'
+
+const failure = object<Failure>({ code: optional(anyText), message: anyText, path: optional(anyText) })
+const response = where(
+  object({ id: number }),
+  (message) => !('error' in (message as object)) || failure.accepts((message as { error: unknown }).error),
+)
 
 export class OperatorClient {
   readonly #channel: Channel
@@ -18,8 +26,8 @@ export class OperatorClient {
     this.#channel = channel
     this.#clock = clock
     this.#address = address
-    this.#channel.open({
-      message: (message) => this.#waiting.get((message as OperatorResponse).id)?.(message as OperatorResponse),
+    openValidated<OperatorResponse>(channel, response, {
+      message: (message) => this.#waiting.get(message.id)?.(message),
       closed: (reason) => {
         this.#closed = reason
         for (const settle of this.#waiting.values()) settle(this.#lost(reason))

@@ -3,6 +3,7 @@
  * numbered, acknowledged and retransmitted like other items.
  */
 import type { SessionItem } from '../../ports/session-link.ts'
+import { sessionItem } from './member-messages.ts'
 import type { Fragment } from './protocol.ts'
 import { concatenate, decodeValue, encodeValue } from './value-bytes.ts'
 import { frameWeightMax } from './weight.ts'
@@ -28,6 +29,9 @@ export class Reassembly {
   /** Returns the item after its last fragment. Throws if the item is malformed. */
   add({ bytes, isLast }: Fragment): SessionItem | undefined {
     this.#parts.push(bytes)
-    return isLast ? (decodeValue(concatenate(this.#parts.splice(0))) as SessionItem) : undefined
+    if (!isLast) return undefined
+    const item = decodeValue(concatenate(this.#parts.splice(0)))
+    if (!sessionItem.accepts(item)) throw new TypeError('the fragments form no valid item')
+    return item as SessionItem
   }
 }

@@ -38,7 +38,7 @@ const bigints = [0n, 1n, -1n, 2n ** 63n - 1n, 2n ** 63n, 2n ** 64n]
 const others = [undefined, null, true, [], {}, 'x', 0, 1n, new Uint8Array(1)]
 
 /** Returns a boundary value of the same type or, one time in five, a value of any type. */
-function otherThan(value: unknown, random: Random): unknown {
+function otherThan(value: unknown, random: Random, countMax: number): unknown {
   if (random.chance(0.2)) return random.pick(others)
   if (typeof value === 'number') return random.pick(numbers)
   if (typeof value === 'bigint') return random.pick(bigints)
@@ -51,27 +51,27 @@ function otherThan(value: unknown, random: Random): unknown {
   if (Array.isArray(value)) {
     const [first] = value
     return Array.from(
-      { length: random.pick([0, 2, ...around(aclLimits.entries), ...around(multiReadMax)]) },
+      { length: Math.min(countMax, random.pick([0, 2, ...around(aclLimits.entries), ...around(multiReadMax)])) },
       () => first,
     )
   }
   return random.pick(others)
 }
 
-/** Returns a copy with one field or element mutated. */
-export function mutated(value: unknown, random: Random): unknown {
+/** Returns a copy with one field or element mutated. A replaced list has at most `countMax` elements. */
+export function mutated(value: unknown, random: Random, countMax: number = Number.POSITIVE_INFINITY): unknown {
   const isLeaf = typeof value !== 'object' || value === null || value instanceof Uint8Array
-  if (isLeaf || random.chance(0.1)) return otherThan(value, random)
+  if (isLeaf || random.chance(0.1)) return otherThan(value, random, countMax)
   if (Array.isArray(value)) {
-    if (value.length === 0) return otherThan(value, random)
+    if (value.length === 0) return otherThan(value, random, countMax)
     const index = random.between(0, value.length - 1)
-    return value.map((item, at) => (at === index ? mutated(item, random) : item))
+    return value.map((item, at) => (at === index ? mutated(item, random, countMax) : item))
   }
   const names = Object.keys(value)
   if (names.length === 0 || random.chance(0.05))
     return { ...value, [random.pick(['superDigest', 'x'])]: random.pick(others) }
   const name = random.pick(names)
-  return { ...value, [name]: mutated((value as Record<string, unknown>)[name], random) }
+  return { ...value, [name]: mutated((value as Record<string, unknown>)[name], random, countMax) }
 }
 
 /** Returns a copy with a few corrupted bytes, sometimes truncated or extended. */
