@@ -51,7 +51,6 @@ export class WriteAheadLog {
   #crc: number
   #next: Promise<Segment | undefined> | undefined
   #background: Promise<unknown> = Promise.resolve()
-  #pendingTasks = 0
   /** The number of the oldest segment that has not yet been scheduled for deletion or reuse. */
   #oldest: number
   #spares: { readonly name: string; readonly bytes: number }[] = []
@@ -137,17 +136,7 @@ export class WriteAheadLog {
 
   /** Queues a background task and ignores its errors. */
   later(job: () => Promise<void>): void {
-    this.#pendingTasks += 1
-    this.#background = this.#background
-      .then(job)
-      .catch(() => {})
-      .finally(() => {
-        this.#pendingTasks -= 1
-      })
-  }
-
-  get hasObsoleteFiles(): boolean {
-    return this.#pendingTasks > 0 || this.#spares.length > 0
+    this.#background = this.#background.then(job).catch(() => {})
   }
 
   /** Waits for the background tasks that are queued now. */

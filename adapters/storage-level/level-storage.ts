@@ -89,6 +89,8 @@ class LevelStore implements Store {
   #id = ''
   #isIdStored = false
   #isDamaged = false
+  /** The latest compaction. It never rejects, because LevelDB reports its failure to the next write. */
+  #compaction: Promise<void> | undefined
 
   constructor(db: Level, durable: boolean) {
     this.#db = db
@@ -101,6 +103,7 @@ class LevelStore implements Store {
     if (!this.#isAttached) this.#directory?.attach(this.#db)
     this.#isAttached = true
     this.#isDamaged = true
+    await this.#compaction
     if (isAgain) await this.#db.close()
     await this.#openDatabase()
     const { state, ledger } = await recover(this.#db)
@@ -147,18 +150,32 @@ class LevelStore implements Store {
     const written = this.#write(this.#ledger, change)
     return change.checkpoint === undefined || this.#directory === undefined
       ? written
-      : written.then(() => this.#compactIfTight())
+      : written.then(() => this.#startCompaction())
+  }
+
+  async reclaimSpace(): Promise<void> {
+    // The previous process may have ended before its compaction.
+    if (this.#compaction === undefined) this.#startCompaction()
+    await this.#compaction
+  }
+
+  #startCompaction(): void {
+    this.#compaction = Promise.resolve(this.#compaction)
+      .then(() => this.#compactIfTight())
+      .catch(() => {})
   }
 
   async measureSpace(): Promise<StorageSpace | undefined> {
     const space = this.#directory && (await measureDirectory(this.#directory.location))
-    // A compaction writes its output before it deletes its input.
-    return space && { ...space, logReserveBytes: 0.55 * (space.freeBytes + space.usedBytes), compresses: true }
+    if (space === undefined) return undefined
+    const capacity = space.freeBytes + space.usedBytes
+    // A compaction writes its output before it deletes its input, and may copy all files.
+    return { ...space, logReserveBytes: 0.55 * capacity, headroomBytes: capacity / 2, compresses: true }
   }
 
   /** Frees the space of the previous checkpoint and the purged log, which LevelDB would keep for an unknown time. */
   async #compactIfTight(): Promise<void> {
-    const space = await this.measureSpace().catch(() => undefined)
+    const space = await this.measureSpace()
     if (space === undefined || space.freeBytes > 4 * space.usedBytes) return
     const db = this.#db as { compactRange?: (start: string, end: string, options: object) => Promise<void> }
     await db.compactRange?.(everything.gte, everything.lt, { keyEncoding: 'utf8' })
@@ -207,6 +224,7 @@ class LevelStore implements Store {
     // If this store failed to open because another store uses the same database or sublevel, leave the database open.
     if (!this.#isAttached && this.#directory?.isAttached(this.#db) === true) return
     try {
+      await this.#compaction
       await this.#db.close()
     } finally {
       await this.#directory?.detach(this.#db)

@@ -25,6 +25,7 @@ export interface Store {
   /** Replaces the store's entire contents with `change`. May also be called after `open` found the store damaged. */
   overwrite(change: StorageChange): Promise<void>
   measureSpace?(): Promise<StorageSpace | undefined>
+  reclaimSpace?(): Promise<void>
   close(): Promise<void>
   /** Converts an error from `open` to the `CoordError` that the caller receives. */
   asCoordError(error: unknown): CoordError
@@ -109,6 +110,11 @@ export class GuardedStorage implements Storage {
   /** @internal */
   async measureSpace(): Promise<StorageSpace | undefined> {
     return this.durable && this.#closing === undefined ? this.#store.measureSpace?.() : undefined
+  }
+
+  /** @internal */
+  async reclaimSpace(): Promise<void> {
+    if (this.#isOpen && this.#closing === undefined) await this.#store.reclaimSpace?.()
   }
 
   close(): Promise<void> {

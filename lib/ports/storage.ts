@@ -105,6 +105,8 @@ export interface Storage {
   commit(change: StorageChange): Promise<void>
   /** @internal Measures the store's volume. It may be called during a commit. */
   measureSpace?(): Promise<StorageSpace | undefined>
+  /** @internal Resolves when the store has freed the space of its obsolete data. It may be called during a commit. */
+  reclaimSpace?(): Promise<void>
   /** Closes the store after waiting for any commit in progress. Idempotent. */
   close(): Promise<void>
 }
@@ -116,8 +118,10 @@ export interface StorageSpace {
   readonly usedBytes: number
   /** The space that a short log needs. */
   readonly logReserveBytes: number
+  /** The free space that the store's own work needs. Defaults to half of `logReserveBytes`. */
+  readonly headroomBytes?: number | undefined
   /** Whether the store compresses its files. */
   readonly compresses?: boolean
-  /** Whether the store has removed all of its obsolete files, so that `freeBytes` will not grow. */
-  readonly isSettled?: boolean
+  /** Whether files changed during the measurement, so that the sum of free and used bytes is unreliable. */
+  readonly isUnsteady?: boolean
 }

@@ -39,6 +39,12 @@ const heapPerChangeMax = 700
 const runningJob: StateSize = { heap: 2000, memory: 3000, disk: 512 }
 const diskReserveShare = 0.02
 
+/**
+ * The size of the unapplied log for which a store with this budget has room. No checkpoint can include such entries, so
+ * they must fit into the log's reserve.
+ */
+export const unappliedBytesMaxOf = (diskBudget: number): number => diskBudget / 32
+
 export const memoryShareOf = (used: StateSize, budget: StateSize): number =>
   Math.max(used.heap / budget.heap, used.memory / budget.memory)
 
@@ -94,6 +100,13 @@ export class Budgets {
         for (const kind of ['heap', 'memory', 'disk'] as const) smallest[kind] = Math.min(smallest[kind], known[kind])
     }
     this.#smallest = smallest
+  }
+
+  /** The size of the log above which a lagging member gets a snapshot instead, provided that it has room for one. */
+  catchUpBytesMax({ machine }: BudgetContext, id: MemberId): number {
+    const { disk } = this.#ofPeers.get(id) ?? noBudget
+    const hasRoom = disk < unlimited && machine.estimateSize().disk <= (1 + diskReserveShare) * disk
+    return hasRoom ? unappliedBytesMaxOf(disk) : unlimited
   }
 
   /** Returns the pressure for the next batch. */

@@ -6,23 +6,18 @@ import { usageHint } from '../../base/budget-error.ts'
 import { bytesText } from '../../base/byte-text.ts'
 import { unlimited } from '../../core/zab/budgets.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Storage, StorageSpace } from '../../ports/storage.ts'
+import type { Storage, StorageChange, StorageSpace } from '../../ports/storage.ts'
 import type { MemberOptions } from '../member-options.ts'
 
 const measureIntervalMs = 1000
 /** Smaller changes of the budget are not announced to the other members. */
 const changeShareMin = 0.005
 const warningShare = 0.75
-/** The share of the log's reserve that stays free for the writes during a checkpoint. */
-const logGrowthShare = 1 / 6
+/** The log's reserve is divided into this many steps. */
+const stepsPerReserve = 12
+/** A record can take twice its size, because it may leave the rest of a log segment unused. */
+const logCostMax = 2
 const sampleBytesMin = 2 ** 20
-
-/** The bytes of the previous checkpoint, of the log since then, and of the next checkpoint. */
-export interface StoreSizes {
-  readonly previous: number
-  readonly log: number
-  readonly next: number
-}
 
 export interface DiskBudgetHandlers {
   budgetChanged(): void
@@ -34,76 +29,118 @@ export class DiskBudget {
   bytes: number = unlimited
   /** Undefined if there is no budget. */
   readonly #measureSpace: Storage['measureSpace']
+  readonly #storage: Storage
   readonly #clock: Clock
   readonly #handlers: DiskBudgetHandlers
   /** The space, in bytes before compression. */
   #space: StorageSpace | undefined
   #measureAt = Number.NEGATIVE_INFINITY
-  #isMeasuring = false
+  #measuring: Promise<void> | undefined
   /** The size of the checkpoint and the log before compression: now, and when the next measurement is due. */
   #storedBytes = 0
   #measureAtBytes = 0
-  /**
-   * A checkpoint takes and frees space, so it outdates the measured free space until it has ended. An abandoned one
-   * stays `'staged'`, because only the next checkpoint frees its chunks.
-   */
-  #checkpoint: 'staged' | 'ended' | 'measuring' | 'measured' = 'ended'
+  /** An upper bound for the space that commits have taken since the last completed measurement began. */
+  #takenBytes = 0
+  /** The chunks of the unfinished checkpoint. If it is abandoned, the next checkpoint reuses their space. */
+  #stagedBytes = 0
+  /** Counts the commits: all of them, those before the last measurement, and those before the last exact one. */
+  readonly #commits = { all: 0, measured: -1, exact: -1 }
   #isLow = false
   #timer: Timer | undefined
 
   constructor({ storage, clock, memoryBudget, diskBudget }: MemberOptions, handlers: DiskBudgetHandlers) {
     const isOff = [memoryBudget, diskBudget].includes(Number.POSITIVE_INFINITY)
     this.#measureSpace = isOff ? undefined : storage.measureSpace?.bind(storage)
+    this.#storage = storage
     this.#clock = clock
     this.#handlers = handlers
   }
 
-  /** Never rejects. A volume that cannot be measured has no budget. */
-  async measure(storedBytes: number): Promise<void> {
-    this.#isMeasuring = true
+  /** Whether nothing was written since a measurement before which the store had freed all obsolete data. */
+  get isExact(): boolean {
+    return this.#commits.exact === this.#commits.all
+  }
+
+  /** A lower bound for the free space, unless another program has taken some. */
+  get freeBytes(): number {
+    return (this.#space?.freeBytes ?? Number.POSITIVE_INFINITY) - this.#takenBytes
+  }
+
+  /** The size of the largest commit, and of the shortest log that is worth a checkpoint. */
+  get stepBytes(): number {
+    return this.#space === undefined ? Number.POSITIVE_INFINITY : this.#logReserve / stepsPerReserve
+  }
+
+  /** Measures the volume of a store that has just been opened. */
+  async open(storedBytes: number): Promise<void> {
+    await this.#measuring
     this.#storedBytes = storedBytes
-    if (this.#checkpoint === 'ended') this.#checkpoint = 'measuring'
+    this.#stagedBytes = 0
+    this.#commits.all += 1
+    await this.refine()
+  }
+
+  noteCommitted({ stage, checkpoint }: StorageChange, logBytes: number, storedBytes: number): void {
+    const chunkBytes = stage?.chunks.reduce((sum, { length }) => sum + length, 0) ?? 0
+    this.#stagedBytes = checkpoint !== undefined ? 0 : chunkBytes + (stage?.from === 0 ? 0 : this.#stagedBytes)
+    this.#takenBytes += logCostMax * logBytes + chunkBytes
+    this.#storedBytes = storedBytes
+    this.#commits.all += 1
+    if (checkpoint === undefined) this.refresh()
+  }
+
+  /** Renews an outdated measurement in the background. */
+  refresh(): void {
+    if (this.#measureSpace === undefined) return
+    if (this.#storedBytes > this.#measureAtBytes || this.#clock.now() >= this.#measureAt)
+      this.#measuring ??= this.#measure(false)
+  }
+
+  /** Measures again. If the last measurement is still current, first waits until the store has freed obsolete data. */
+  refine(): Promise<void> {
+    this.#measuring ??= this.#measure(this.#commits.measured === this.#commits.all)
+    return this.#measuring
+  }
+
+  /** Never rejects. A volume that cannot be measured has no budget. */
+  async #measure(isExact: boolean): Promise<void> {
+    const [commits, takenBytes, storedBytes] = [this.#commits.all, this.#takenBytes, this.#storedBytes]
+    if (isExact) await this.#storage.reclaimSpace?.().catch(() => {})
     const space = await this.#measureSpace?.().catch(() => undefined)
-    if (this.#checkpoint === 'measuring') this.#checkpoint = 'measured'
+    this.#takenBytes -= takenBytes
+    this.#commits.measured = commits
+    if (isExact) this.#commits.exact = commits
     this.#space = space?.compresses === true ? uncompressed(space, Math.min(storedBytes, this.#storedBytes)) : space
     // New data may compress worse.
     this.#measureAtBytes = space?.compresses === true ? storedBytes + space.freeBytes / 32 : unlimited
-    this.#isMeasuring = false
+    this.#measuring = undefined
     this.#measureAt = this.#clock.now() + measureIntervalMs
+    if (space?.isUnsteady === true && this.bytes < unlimited) return
     const bytes = Math.max(1, Math.min(unlimited, Math.floor((this.#capacity - this.#logReserve) / 2)))
     if (Math.abs(bytes - this.bytes) <= changeShareMin * bytes) return
     this.bytes = bytes
     this.#handlers.budgetChanged()
   }
 
-  /** Renews an outdated measurement in the background. */
-  refresh(storedBytes: number = this.#storedBytes): void {
-    this.#storedBytes = storedBytes
-    if (this.#measureSpace === undefined || this.#isMeasuring) return
-    if (storedBytes > this.#measureAtBytes || this.#clock.now() >= this.#measureAt) void this.measure(storedBytes)
+  /** Whether the rest of a checkpoint of this size fits. */
+  fits(checkpointBytes: number): boolean {
+    return this.#freeBeside(checkpointBytes) >= Math.min(this.stepBytes, this.freeBytes / 2)
   }
 
-  noteCheckpoint(phase: 'staged' | 'ended'): void {
-    this.#checkpoint = phase
+  /** Whether a checkpoint must start now, so that writes need not wait for it. */
+  needsCheckpoint(checkpointBytes: number, logBytes: number): boolean {
+    return logBytes >= this.stepBytes && this.#freeBeside(checkpointBytes) < 1.5 * this.#logReserve
   }
 
-  /** Whether the next checkpoint fits. Files that the store is still removing count as free. */
-  fits({ previous, log, next }: StoreSizes): boolean {
-    const { freeBytes = unlimited, isSettled = false } = this.#space ?? {}
-    // Prefer the free space to the estimate: once other files have grown, the log's own files can exceed its reserve.
-    if (isSettled && this.#checkpoint === 'measured')
-      return next + Math.min(logGrowthShare * this.#logReserve, freeBytes / 2) <= freeBytes
-    return next <= freeBytes || previous + log + next + this.#logReserve / 2 <= this.#capacity
+  /** Whether these bytes of log leave room for the checkpoint, and for the store's preallocation or compaction. */
+  hasRoomForLog(checkpointBytes: number, bytes: number): boolean {
+    return (
+      this.#freeBeside(checkpointBytes) - logCostMax * bytes >= (this.#space?.headroomBytes ?? this.#logReserve / 2)
+    )
   }
 
-  /** Whether the log is so long that a checkpoint must start now. */
-  needsCheckpoint({ previous, log, next }: StoreSizes): boolean {
-    return log >= this.#logReserve / 8 && previous + log + next + 1.5 * this.#logReserve >= this.#capacity
-  }
-
-  /** Whether a longer log would take the room of the checkpoint that is being written. */
-  isCritical({ previous, log, next }: StoreSizes): boolean {
-    return previous + log + next + 0.75 * this.#logReserve >= this.#capacity
+  #freeBeside(checkpointBytes: number): number {
+    return this.freeBytes - Math.max(0, checkpointBytes - this.#stagedBytes)
   }
 
   /** Warns if space is low, and then keeps measuring, because another program may free space while nobody writes. */
@@ -138,7 +175,15 @@ export class DiskBudget {
 }
 
 /** Assumes that further data compresses as well as the stored data. */
-function uncompressed({ freeBytes, usedBytes, logReserveBytes }: StorageSpace, storedBytes: number): StorageSpace {
+function uncompressed(
+  { freeBytes, usedBytes, logReserveBytes, headroomBytes }: StorageSpace,
+  storedBytes: number,
+): StorageSpace {
   const ratio = Math.max(1, storedBytes / Math.max(usedBytes, sampleBytesMin))
-  return { freeBytes: ratio * freeBytes, usedBytes: ratio * usedBytes, logReserveBytes: ratio * logReserveBytes }
+  return {
+    freeBytes: ratio * freeBytes,
+    usedBytes: ratio * usedBytes,
+    logReserveBytes: ratio * logReserveBytes,
+    headroomBytes: headroomBytes && ratio * headroomBytes,
+  }
 }

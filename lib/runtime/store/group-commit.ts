@@ -49,6 +49,15 @@ export interface GroupCommitterHandlers {
   nextTurn(): Promise<void>
   /** Throttles background checkpoints, so that they leave CPU and disk time for client requests. */
   readonly pacing: Pacing
+  readonly room?: LogRoom | undefined
+}
+
+/** Keeps the log out of the space that a checkpoint needs. */
+export interface LogRoom {
+  /** The size of the records above which further records start a new commit. */
+  commitBytesMax(): number
+  /** Whether records of this size may be written now. If not, all queued changes wait for a call of `resume`. */
+  admits(bytes: number): boolean
 }
 
 /** Changes that become durable together. */
@@ -65,6 +74,7 @@ interface Group {
   install: CoreSnapshot | undefined
   purgeThrough: bigint | undefined
   append: LogRecord[]
+  appendBytes: number
   /** Callbacks to run when the commit has finished or was discarded. */
   ended: (() => void)[]
 }
@@ -78,6 +88,7 @@ const emptyGroup = (): Group => ({
   install: undefined,
   purgeThrough: undefined,
   append: [],
+  appendBytes: 0,
   ended: [],
 })
 
@@ -100,7 +111,7 @@ export class GroupCommitter {
    */
   #encoding = 0
   #isCheckpointing = false
-  #isCheckpointFirst = false
+  #isWaitingForRoom = false
   /** The size of the latest checkpoint, or 0 if there is none. */
   checkpointBytes = 0
   /** The totals of all writes so far. */
@@ -127,20 +138,28 @@ export class GroupCommitter {
   /** Queues a change for the next commit. Once the change is durable, `token` is passed to the `persisted` handler. */
   persist(token: number, change: PersistChange): void {
     const cuts = change.truncateAfter !== undefined || change.install !== undefined
-    const group = this.#openGroup(cuts)
+    const record = this.#storage.durable && change.append !== undefined ? recordOf(change.append) : undefined
+    const group = this.#openGroup(cuts || (record !== undefined && this.#overfillsGroup(record)))
     group.tokens.push(token)
-    if (this.#storage.durable) this.#take(group, change)
+    if (this.#storage.durable) this.#take(group, change, record)
     else change.install?.state.release()
     this.#run()
   }
 
-  #take(group: Group, change: PersistChange): void {
+  #overfillsGroup({ bytes }: LogRecord): boolean {
+    const bytesMax = this.#handlers.room?.commitBytesMax() ?? Number.POSITIVE_INFINITY
+    return (this.#groups.at(-1)?.appendBytes ?? 0) + bytes.length > bytesMax
+  }
+
+  #take(group: Group, change: PersistChange, record: LogRecord | undefined): void {
     if (change.epochs !== undefined) group.values.set('epochs', encodeEpochs(change.epochs))
     if (change.membershipState !== undefined)
       group.values.set('belonging', encodeMembershipState(change.membershipState))
     if (change.truncateAfter !== undefined) group.truncateAfter = change.truncateAfter
     if (change.install !== undefined) this.#install(group, change.install)
-    if (change.append !== undefined) group.append.push(recordOf(change.append))
+    if (record === undefined) return
+    group.append.push(record)
+    group.appendBytes += record.bytes.length
   }
 
   /** Queues a metadata key-value pair, such as the member's identity, for the next commit. */
@@ -164,7 +183,10 @@ export class GroupCommitter {
     })
     const { state } = snapshot
     const entriesMax = this.written.entries + state.total * unhurriedShare
-    const pause = (): Promise<void> => pacing.pause(state.isAwaited || this.written.entries > entriesMax)
+    const pause = (): Promise<void> =>
+      this.#isWaitingForRoom
+        ? this.#handlers.nextTurn()
+        : pacing.pause(state.isAwaited || this.written.entries > entriesMax)
     for await (const chunk of this.#chunks(snapshot, isWanted, pause)) await staging.add(chunk)
     await staging.end()
     if (!isWanted()) return false
@@ -183,9 +205,18 @@ export class GroupCommitter {
     if (this.#isCheckpointing) this.#beginEncoding(false)
   }
 
-  /** Delays all other changes until the checkpoint in progress has ended, so that the log cannot take its space. */
-  prioritizeCheckpoint(): void {
-    this.#isCheckpointFirst = this.#isCheckpointing
+  get isWaitingForRoom(): boolean {
+    return this.#isWaitingForRoom
+  }
+
+  /** Checks again whether the log has room. */
+  resume(): void {
+    if (this.#isWaitingForRoom) this.#run()
+  }
+
+  /** Whether a checkpoint is being encoded, or its activation is still queued. */
+  get hasUnfinishedCheckpoint(): boolean {
+    return this.#isCheckpointing || this.#groups.some(({ checkpoint }) => checkpoint !== undefined)
   }
 
   /** Commits staged checkpoint chunks together with any other queued changes. */
@@ -206,8 +237,7 @@ export class GroupCommitter {
 
   #beginEncoding(isCheckpointing: boolean): number {
     this.#isCheckpointing = isCheckpointing
-    if (this.#isCheckpointFirst) this.#run()
-    this.#isCheckpointFirst = false
+    this.resume()
     this.#encoding += 1
     return this.#encoding
   }
@@ -246,7 +276,7 @@ export class GroupCommitter {
     }
   }
 
-  /** Cancels any checkpoint in progress and waits for all queued commits to finish. */
+  /** Cancels any checkpoint in progress, and waits for the queued commits for which the log has room. */
   async drain(): Promise<void> {
     this.#beginEncoding(false)
     this.begin()
@@ -300,17 +330,40 @@ export class GroupCommitter {
 
   #takeGroup(): Group | undefined {
     const groups = this.#groups
+    const bytes = groups[0]?.appendBytes ?? 0
+    // Nothing may overtake a snapshot from the leader, so waiting ahead of one would never end.
+    this.#isWaitingForRoom =
+      bytes > 0 && this.#handlers.room?.admits(bytes) === false && groups.every(({ install }) => install === undefined)
+    if (!this.#isWaitingForRoom) return groups.shift()
+    const group = groups.find(({ stage, checkpoint }) => stage !== undefined || checkpoint !== undefined)
+    if (group?.stage === undefined) return group?.checkpoint && this.#takeActivation(group, group.checkpoint)
     // Staged chunks have no effect, so they may overtake every change except the activation of earlier chunks.
-    const isOvertaking =
-      this.#isCheckpointFirst &&
-      this.#isCheckpointing &&
-      groups.every(({ checkpoint, install }) => checkpoint === undefined && install === undefined)
-    if (!isOvertaking) return groups.shift()
-    const group = groups.find(({ stage }) => stage !== undefined)
-    if (group === undefined) return undefined
     const { stage, ended } = group
     group.stage = undefined
     return { ...emptyGroup(), stage, ended: ended.splice(0) }
+  }
+
+  /**
+   * Takes the activation of a checkpoint ahead of the changes that wait for room. A member applies entries before it
+   * stores them (design D5), so the checkpoint may include waiting records. The changes up to the last such record
+   * become durable with it, and only the records that it would purge are left out.
+   */
+  #takeActivation(from: Group, checkpoint: NonNullable<Group['checkpoint']>): Group {
+    const { zxid } = checkpoint
+    from.checkpoint = undefined
+    from.purgeThrough = undefined
+    const merged: Group = { ...emptyGroup(), checkpoint, purgeThrough: zxid }
+    const count = 1 + this.#groups.findLastIndex(({ append }) => append.some(({ first }) => first <= zxid))
+    for (const { tokens, values, truncateAfter, append } of this.#groups.splice(0, count)) {
+      merged.tokens = merged.tokens.concat(tokens)
+      for (const [name, value] of values) merged.values.set(name, value)
+      if (truncateAfter !== undefined) {
+        merged.append = merged.append.filter(({ last }) => last <= truncateAfter)
+        if (truncateAfter <= (merged.truncateAfter ?? truncateAfter)) merged.truncateAfter = truncateAfter
+      }
+      merged.append = merged.append.concat(append.filter(({ last }) => last > zxid))
+    }
+    return merged
   }
 
   async #commitAll(first: Group): Promise<void> {

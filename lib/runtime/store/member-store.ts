@@ -26,7 +26,7 @@ import type { MemberOptions } from '../member-options.ts'
 import { Pacer } from '../time/pacer.ts'
 import { CheckpointPolicy } from './checkpoint-policy.ts'
 import { clockNoteName, clockNoteOf } from './clock-note.ts'
-import { DiskBudget, type DiskBudgetHandlers, type StoreSizes } from './disk-budget.ts'
+import { DiskBudget, type DiskBudgetHandlers } from './disk-budget.ts'
 import { doubtName, encodeDoubt } from './doubt-note.ts'
 import { GroupCommitter, type StoreWrites } from './group-commit.ts'
 import { Recovery } from './recovery.ts'
@@ -57,6 +57,8 @@ export interface MemberStoreHandlers extends DiskBudgetHandlers {
 export const emptyStore: StoredState = { values: new Map(), checkpoint: undefined, records: [] }
 
 const checkpointRetryMs = { first: 5000, max: 300_000 } as const
+/** How often waiting writes check whether a checkpoint can start. No event reports the end of an export. */
+const roomPollMs = 100
 
 export class MemberStore {
   readonly disk: DiskBudget
@@ -80,9 +82,23 @@ export class MemberStore {
   /** The consecutive checkpoints during which the store has failed. Each failure interrupts the member's service. */
   #failedCheckpoints = 0
   #retryAt = 0
-  /** The size of the log that no finished checkpoint covers. */
+  /** The size of the written log that no finished checkpoint covers. */
   #logBytes = 0
-  #hasWarnedOfCheckpoint = false
+  /** The size of the log when the due checkpoint was first found not to fit. */
+  #postponedAtBytes: number | undefined
+  /** How much the log may still grow although it has no room. */
+  #creditBytes = 0
+  /** The estimated size of the checkpoint that is being written, or else of the next one. */
+  #nextBytes = 0
+  #peer: Peer | undefined
+  #roomTimer: Timer | undefined
+  #isRefining = false
+  /** Whether the member has served a state that no checkpoint includes. */
+  #hasServedState = false
+  /** Since when the log has waited for the member to serve again. */
+  #unservedSince: number | undefined
+  /** Whether the running commit activates a checkpoint. */
+  #isActivating = false
   /** Whether the store has returned data or completed a commit. */
   #hasHeldData = false
   #commitError: unknown
@@ -108,9 +124,8 @@ export class MemberStore {
       const again = isAgain ? storage.readBack?.(recovery.take) : undefined
       const stored = checkStored(await (again ?? storage.open(recovery.take)))
       this.#hasHeldData ||= !isEmpty(stored)
-      this.disk.noteCheckpoint('ended')
       if (storage.measureSpace !== undefined)
-        await this.disk.measure(stored.records.reduce((sum, { bytes }) => sum + bytes.length, recovery.checkpointBytes))
+        await this.disk.open(stored.records.reduce((sum, { bytes }) => sum + bytes.length, recovery.checkpointBytes))
       return { stored, damage: undefined, recovery }
     } catch (error) {
       if (hasCode(error, 'COORD_STORE_DAMAGED')) return this.#toRestore(error)
@@ -173,7 +188,11 @@ export class MemberStore {
   /** Suspends automatic checkpoints until `begin` is called again. */
   rest(): void {
     this.#isResting = true
+    this.#peer = undefined
+    this.#hasServedState = false
     this.disk.stop()
+    this.#roomTimer?.cancel()
+    this.#roomTimer = undefined
     this.#quietTimer?.cancel()
     this.#quietTimer = undefined
   }
@@ -183,11 +202,11 @@ export class MemberStore {
     const note = change.clock && clockNoteOf(change.clock, this.#options.clock)
     if (note !== undefined) this.committer.remember(clockNoteName, note)
     this.committer.persist(token, change)
-    if (change.install !== undefined) this.#logBytes = 0
-    if (change.append === undefined) return
-    const bytes = weightOf(change.append)
-    this.checkpoints.noteAppended(bytes)
-    this.#logBytes += bytes
+    if (change.install !== undefined) {
+      this.#logBytes = 0
+      this.#hasServedState = false
+    }
+    if (change.append !== undefined) this.checkpoints.noteAppended(weightOf(change.append))
   }
 
   #noteDoubt(doubtedAt: Zxid): void {
@@ -199,44 +218,123 @@ export class MemberStore {
   /** Starts a checkpoint of the applied state if one is due (checkpoint-policy.ts). */
   checkpointIfDue(peer: Peer, isQuiet: boolean = false): void {
     const { zab, state, status } = peer
-    // Write checkpoints only while the member is serving clients. A member that is not serving may have an incorrect
-    // state, or may still be replaying a long log.
-    if (!this.#options.storage.durable || !status.serving || this.#isResting) return
+    if (!this.#options.storage.durable || this.#isResting) return
+    this.#peer = peer
+    this.#hasServedState ||= status.serving
+    if (!this.committer.isCheckpointing) this.#nextBytes = estimateSize(state).disk
+    if (!status.serving && !(this.committer.isWaitingForRoom && this.#mayCheckpoint)) return
     const [records, bytes] = [state.tree.nodeCount + state.sessions.size, this.committer.checkpointBytes]
-    const sizes = { previous: bytes, log: this.#logBytes, next: estimateSize(state).disk }
-    this.#keepRoom(sizes, peer)
+    this.#keepRoom()
     // Only one point-in-time view of the state can exist at a time, so do not start a checkpoint while a snapshot
     // transfer or another checkpoint is in progress.
-    const mayBegin = !(this.committer.isCheckpointing || state.isFrozen || !state.isWhole)
-    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet) || this.#mustPostpone(sizes)) {
+    const mayBegin = !(this.#isCheckpointing || state.isFrozen || !state.isWhole)
+    if (!mayBegin || !this.checkpoints.isDue(records, bytes, isQuiet) || this.#mustPostpone()) {
       if (this.checkpoints.isDue(records, bytes, true)) this.#awaitQuiet(peer)
       return
     }
     this.checkpoints.begin()
+    this.#hasServedState = status.serving
     const { lastZxid: zxid } = state
     const configurations = zab.configurations.at(zxid)
     this.#checkpoint({ zxid, configurations, marks: zab.memberWatermarks(), state: state.freeze() })
   }
 
-  #keepRoom(sizes: StoreSizes, { state: { tree } }: Peer): void {
-    this.disk.check(sizes.next)
-    if (!this.disk.needsCheckpoint(sizes)) return
-    if (!this.committer.isCheckpointing) this.checkpoints.demand()
-    else if (this.disk.isCritical(sizes)) this.committer.prioritizeCheckpoint()
-    // A reader that is awaited is no longer throttled.
-    if (tree.frozen !== undefined) tree.frozen.isAwaited = true
+  /** A member that is not serving may have an incorrect state, or may still be replaying a long log. */
+  get #mayCheckpoint(): boolean {
+    const status = this.#peer?.status
+    return status?.serving === true || (this.#hasServedState && status?.health === 'sound')
   }
 
-  #mustPostpone(sizes: StoreSizes): boolean {
-    if (this.#failedCheckpoints > 0 && this.#options.clock.now() < this.#retryAt) return true
-    if (this.disk.fits(sizes)) return false
-    this.disk.refresh()
-    if (this.#hasWarnedOfCheckpoint) return true
-    this.#hasWarnedOfCheckpoint = true
-    this.#handlers.warn(
-      `a checkpoint of about ${bytesText(sizes.next)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it. ${usageHint}`,
-    )
-    return true
+  get #isCheckpointing(): boolean {
+    return this.#isActivating || this.committer.hasUnfinishedCheckpoint
+  }
+
+  #keepRoom(): void {
+    this.disk.check(this.#nextBytes)
+    if (this.disk.needsCheckpoint(this.#nextBytes, this.#logBytes)) this.#hurryCheckpoint()
+  }
+
+  #hurryCheckpoint(): void {
+    if (!this.#isCheckpointing) this.checkpoints.demand()
+    // A reader that is awaited is no longer throttled.
+    const frozen = this.#peer?.state.tree.frozen
+    if (frozen !== undefined) frozen.isAwaited = true
+  }
+
+  /**
+   * Records that would take the next checkpoint's room wait for that checkpoint. If none can be written, or none would
+   * help, the log grows by another step, so a wrong estimate can slow the store but never stop it.
+   */
+  #admits(bytes: number): boolean {
+    const { disk } = this
+    if (bytes <= this.#creditBytes || disk.hasRoomForLog(this.#nextBytes, bytes)) return true
+    // No waiting change is acknowledged, so a closing member may leave them unwritten.
+    if (this.#isResting) return false
+    if (this.#isCheckpointing) return false
+    if (!disk.isExact) this.#refineSpace()
+    else if (this.#expectsCheckpoint()) {
+      this.#hurryCheckpoint()
+      this.#roomTimer ??= this.#options.clock.setTimer(roomPollMs, () => {
+        this.#roomTimer = undefined
+        this.#checkRoom()
+      })
+    } else {
+      this.#creditBytes = disk.stepBytes
+      this.#unservedSince = undefined
+      return true
+    }
+    return false
+  }
+
+  #expectsCheckpoint(): boolean {
+    const { clock, limits } = this.#options
+    if (this.#logBytes < this.disk.stepBytes) return false
+    if (this.#mayCheckpoint) return !this.#mustPostpone()
+    // The member may be about to serve, or may need these very records for that.
+    this.#unservedSince ??= clock.now()
+    return this.disk.fits(this.#nextBytes) && clock.now() < this.#unservedSince + limits.timing.pingIntervalMs
+  }
+
+  #refineSpace(): void {
+    if (this.#isRefining) return
+    this.#isRefining = true
+    void this.disk.refine().then(() => {
+      this.#isRefining = false
+      this.#checkRoom()
+    })
+  }
+
+  #checkRoom(): void {
+    if (this.#isResting) return
+    if (this.#peer !== undefined) this.checkpointIfDue(this.#peer)
+    this.committer.resume()
+  }
+
+  #mustPostpone(): boolean {
+    const { disk } = this
+    const fits = disk.fits(this.#nextBytes)
+    // The first retry is immediate if the log would take the checkpoint's room in the meantime.
+    const failuresMax = fits && disk.needsCheckpoint(this.#nextBytes, this.#logBytes) ? 1 : 0
+    if (this.#failedCheckpoints > failuresMax && this.#options.clock.now() < this.#retryAt) return true
+    if (disk.hasRoomForLog(this.#nextBytes, 0)) return false
+    if (!disk.isExact) {
+      if (fits || this.#postponedAtBytes === undefined) this.#refineSpace()
+      else disk.refresh()
+      return true
+    }
+    if (fits) return false
+    disk.refresh()
+    if (this.#postponedAtBytes === undefined) {
+      // There will never be more room than now, so try once if only the estimated overhead is in doubt.
+      const { pathBytes, dataBytes } = (this.#peer as Peer).state.tree
+      if (this.#failedCheckpoints === 0 && pathBytes + dataBytes < disk.freeBytes) return false
+      this.#postponedAtBytes = this.#logBytes
+      this.#handlers.warn(
+        `a checkpoint of about ${bytesText(this.#nextBytes)} does not fit on the store's volume, so the log keeps growing. Delete data or enlarge the volume before the log fills it. ${usageHint}`,
+      )
+    }
+    // Once the log has taken as much as is left, the estimate is wrong or the disk is about to be full: try anyway.
+    return this.#logBytes - this.#postponedAtBytes < disk.freeBytes
   }
 
   /** Cancels the checkpoint in progress, and makes another one due. */
@@ -263,6 +361,8 @@ export class MemberStore {
   #checkpoint(snapshot: CoreSnapshot): void {
     this.#diagnostics.publish('embedded-coord:storage', { type: 'checkpoint' })
     const coveredBytes = this.#logBytes
+    this.#creditBytes = 0
+    this.#unservedSince = undefined
     this.committer.checkpoint(snapshot).then(
       (isMade) => {
         if (!isMade) return
@@ -278,21 +378,26 @@ export class MemberStore {
   async #commit(change: StorageChange): Promise<void> {
     const { storage, clock, metrics } = this.#options
     const since = clock.now()
-    const storedBytes = this.committer.checkpointBytes + this.#logBytes
-    if (change.stage !== undefined) this.disk.noteCheckpoint('staged')
+    this.#isActivating = change.checkpoint !== undefined
     try {
       await storage.commit(change)
       this.#hasHeldData = true
-      if (change.checkpoint === undefined) return this.disk.refresh(storedBytes)
-      this.disk.noteCheckpoint('ended')
+      const bytes = change.append?.reduce((sum, record) => sum + record.bytes.length, 0) ?? 0
+      this.#logBytes += bytes
+      this.#creditBytes -= bytes
+      this.disk.noteCommitted(change, bytes, this.committer.checkpointBytes + this.#logBytes)
+      if (change.checkpoint === undefined) return
+      // Small writes continue while the store frees the space of the previous checkpoint.
+      this.#creditBytes = Number.isFinite(this.disk.stepBytes) ? this.disk.stepBytes : 0
       this.#failedCheckpoints = 0
-      this.#hasWarnedOfCheckpoint = false
+      this.#postponedAtBytes = undefined
     } catch (error) {
       this.#commitError = error
       if (this.committer.isCheckpointing || change.checkpoint !== undefined)
         this.#retryAt = clock.now() + backoffMs(checkpointRetryMs, this.#failedCheckpoints++)
       throw error
     } finally {
+      this.#isActivating = false
       metrics?.add('storeSync', clock.now() - since)
     }
   }
@@ -312,6 +417,7 @@ export class MemberStore {
         },
         nextTurn: () => new Promise((resolve) => clock.defer(resolve)),
         pacing: new Pacer(clock, limits.checkpointPace),
+        room: { commitBytesMax: () => this.disk.stepBytes, admits: (bytes) => this.#admits(bytes) },
       },
       isRestored,
       written,

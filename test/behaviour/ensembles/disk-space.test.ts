@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
-import type { StorageChange } from '../../../lib/ports/storage.ts'
+import type { LogRecord, StorageChange } from '../../../lib/ports/storage.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 
 const MiB = 2 ** 20
@@ -23,6 +23,33 @@ function onCommit(listener: (change: StorageChange) => void): void {
     listener(change)
     return commit.call(this, change)
   }
+}
+
+/** Gives each store a volume of this size, and returns the most that any store has used. */
+function simulateVolumes(capacity: number): { bytes: number } {
+  const peak = { bytes: 0 }
+  const volumes = new Map<object, { checkpoint: number; staged: number; log: LogRecord[] }>()
+  const usedBy = (store: object): number => {
+    const { checkpoint = 0, staged = 0, log = [] } = volumes.get(store) ?? {}
+    return log.reduce((sum, { bytes }) => sum + bytes.length, checkpoint + staged)
+  }
+  GuardedStorage.prototype.measureSpace = async function () {
+    return { freeBytes: capacity - usedBy(this), usedBytes: usedBy(this), logReserveBytes: capacity / 5 }
+  }
+  GuardedStorage.prototype.commit = function (change) {
+    const { stage, append = [], truncateAfter, purgeThrough = 0n } = change
+    const volume = volumes.get(this) ?? { checkpoint: 0, staged: 0, log: [] }
+    volumes.set(this, volume)
+    if (stage?.from === 0) volume.staged = 0
+    for (const { length } of stage?.chunks ?? []) volume.staged += length
+    const kept = volume.log.filter(({ last }) => last > purgeThrough && last <= (truncateAfter ?? last))
+    volume.log.push(...append)
+    peak.bytes = Math.max(peak.bytes, usedBy(this))
+    volume.log = [...kept, ...append]
+    if (change.checkpoint !== undefined) Object.assign(volume, { checkpoint: volume.staged, staged: 0 })
+    return commit.call(this, change)
+  }
+  return peak
 }
 
 describe('a shortage of disk space @slow', () => {
@@ -148,6 +175,43 @@ describe('a shortage of disk space @slow', () => {
     await ensemble.advance(20_000)
     assert.ok(checkpoints > 0)
   })
+
+  it('tries a postponed checkpoint once the log has outgrown the reported space', async () => {
+    setFreeBytes([50_000])
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })
+    const [coord] = ensemble.coords
+    coord.member.on('warning', () => {})
+    await ensemble.until(coord.create('/a', new Uint8Array(100_000)))
+    await ensemble.advance(1000)
+    let checkpoints = 0
+    onCommit(({ checkpoint }) => (checkpoints += Number(checkpoint !== undefined)))
+    for (let write = 0; write < 5; write++) await ensemble.until(coord.setData('/a', new Uint8Array(100_000)))
+    assert.ok(checkpoints > 0)
+  })
+
+  for (const size of [1, 3])
+    it(`keeps room for the checkpoints of ${size} members during a burst of overwrites and a catch-up`, async () => {
+      const peak = simulateVolumes(4 * MiB)
+      await using ensemble = await TestEnsemble.create<number, unknown>({ size, durable: true })
+      const coord = ensemble.coords.find(({ member }) => member.role === 'leader') ?? assert.fail()
+      const lagging = ensemble.coords.find((other) => other !== coord)
+      for (const { member } of ensemble.coords) member.on('warning', () => {})
+      const value = new Uint8Array(50_000)
+      for (let index = 0; index < 30; index++) await ensemble.until(coord.create(`/${index}`, value))
+      if (lagging !== undefined)
+        ensemble.partition(
+          [lagging],
+          ensemble.coords.filter((other) => other !== lagging),
+        )
+      await ensemble.advance(3000)
+      await ensemble.until(
+        Promise.all(Array.from({ length: 90 }, (_, index) => coord.setData(`/${index % 30}`, value))),
+      )
+      ensemble.heal()
+      await ensemble.advance(3000)
+      assert.equal((await ensemble.until((lagging ?? coord).exists('/29')))?.version, 3)
+      assert.ok(peak.bytes <= 4 * MiB, `${peak.bytes} bytes`)
+    })
 
   it('backs off after failed checkpoints, keeps every write, and retries when idle', async () => {
     await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })

@@ -52,18 +52,23 @@ describe('group commit', () => {
   let failure: unknown
   let urgencies: boolean[]
   let journal: GroupCommitter
+  let hasRoom: boolean
+  let commitBytesMax: number
 
   beforeEach(() => {
     store = new SlowStore()
     persisted = []
     failure = undefined
     urgencies = []
+    hasRoom = true
+    commitBytesMax = Number.POSITIVE_INFINITY
     journal = new GroupCommitter(store, {
       persisted: (tokens) => persisted.push(...tokens),
       failed: (error) => {
         failure = error
       },
       nextTurn: turn,
+      room: { admits: () => hasRoom, commitBytesMax: () => commitBytesMax },
       pacing: {
         pause: (isUrgent) => {
           urgencies.push(isUrgent)
@@ -126,24 +131,45 @@ describe('group commit', () => {
     return { zxid: state.lastZxid, configurations: [], marks: [], state: state.freeze() }
   }
 
+  const afterSnapshot = { ...batch(1, zxidZero), first: zxidOf(9, 1) }
+
   for (const isAbandoned of [false, true])
-    it(`delays other changes until a prioritized checkpoint is ${isAbandoned ? 'abandoned' : 'written'}`, async () => {
+    it(`delays records without room while a checkpoint is ${isAbandoned ? 'abandoned' : 'written and activated'}`, async () => {
       const done = journal.checkpoint(snapshotOf(3000))
-      journal.prioritizeCheckpoint()
-      journal.persist(1, { append: batch(1, zxidZero) })
+      hasRoom = false
+      journal.persist(1, { append: afterSnapshot })
       await turn()
       await store.end()
-      assert.deepEqual(persisted, [])
       if (isAbandoned) journal.abandonCheckpoint()
       await endAll(done)
-      while (store.isBusy) await store.end()
-      assert.deepEqual(persisted, [1])
-      const appending = store.changes.filter(({ append }) => append?.length === 1)
-      assert.deepEqual(
-        appending.map(({ checkpoint }) => checkpoint === undefined),
-        [isAbandoned],
+      assert.deepEqual(persisted, [])
+      assert.equal(
+        store.changes.some(({ checkpoint }) => checkpoint !== undefined),
+        !isAbandoned,
       )
+      hasRoom = true
+      journal.resume()
+      await endAll(done)
+      assert.deepEqual(persisted, [1])
     })
+
+  it('activates a checkpoint together with the waiting changes that it includes', async () => {
+    hasRoom = false
+    commitBytesMax = 1
+    journal.persist(1, { append: batch(1, zxidZero) })
+    journal.persist(2, { append: batch(2, zxidOf(1, 1), 9) })
+    journal.remember('earlier', new Uint8Array(1))
+    journal.persist(3, { truncateAfter: zxidOf(1, 1), append: batch(2, zxidOf(1, 1), 3) })
+    journal.persist(4, { append: afterSnapshot })
+    journal.remember('later', new Uint8Array(1))
+    await endAll(journal.checkpoint({ ...snapshotOf(10), zxid: zxidOf(1, 3) }))
+    assert.deepEqual(persisted, [1, 2, 3])
+    const { checkpoint, truncateAfter, values = [], append } = store.changes.at(-1) as StorageChange
+    assert.deepEqual(
+      [checkpoint?.zxid, truncateAfter, [...values].map(([name]) => name), append?.map(({ last }) => last)],
+      [zxidOf(1, 3), zxidOf(1, 1), ['earlier'], [zxidOf(1, 4)]],
+    )
+  })
 
   /** Completes commits until `done` resolves, and returns how many there were. */
   async function endAll(done: Promise<unknown>): Promise<number> {
