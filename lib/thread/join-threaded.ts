@@ -91,7 +91,9 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   let runner: MemberThread
   try {
     const data = { options: movable, fileStorage, module, hasPreloads, stallAllowanceMs, originMs, pulse: memory }
-    runner = new MemberThread(context.start({ ...data, sessionTimeoutMs, lease: leaseRelay?.endpoint }))
+    runner = new MemberThread(
+      context.start({ ...data, execArgv: process.execArgv, sessionTimeoutMs, lease: leaseRelay?.endpoint }),
+    )
   } catch (error) {
     closed()
     throw error

@@ -10,11 +10,12 @@ const MiB = 2 ** 20
 const youngGenerationMax = 192 * MiB
 const none = Number.POSITIVE_INFINITY
 
-export function readMemoryLimits(): MemoryLimits {
+/** A worker thread that has its own `execArgv` must pass that of the process, whose heap flags still apply. */
+export function readMemoryLimits(execArgv: readonly string[] = process.execArgv): MemoryLimits {
   // Bun reports the physical memory as its constraint.
   const reported = (): number | undefined => (isNode() ? process.constrainedMemory() : undefined)
   return {
-    heap: hasHeapLimit() ? limitFrom(readOldSpaceLimit) : none,
+    heap: hasHeapLimit() ? limitFrom(() => readOldSpaceLimit(execArgv)) : none,
     memory: mayInspectSystem() ? limitFrom(() => hardLimitOf(reported(), readIfExists)) : none,
   }
 }
@@ -29,9 +30,9 @@ function limitFrom(read: () => unknown): number {
   }
 }
 
-function readOldSpaceLimit(): number {
+function readOldSpaceLimit(execArgv: readonly string[]): number {
   return oldSpaceLimitOf(getHeapStatistics().heap_size_limit, {
-    flags: isNode() ? `${process.env['NODE_OPTIONS']} ${process.execArgv.join(' ')}` : '',
+    flags: isNode() ? `${process.env['NODE_OPTIONS']} ${execArgv.join(' ')}` : '',
     workerYoungBytes: (resourceLimits?.maxYoungGenerationSizeMb ?? 0) * MiB,
     readMemoryBytes: () => {
       const constraint = limitFrom(() => process.constrainedMemory())
