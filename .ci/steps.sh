@@ -93,7 +93,7 @@ steps_of() {
       real_time npm run test:interop -- systems/
       ;;
     ecosystem)
-      needs iproute2 util-linux openssl prometheus nginx haproxy caddy redis-server chromium
+      needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium
       real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/
       ;;
     stores)

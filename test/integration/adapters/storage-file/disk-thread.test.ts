@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { pbkdf2 } from 'node:crypto'
 import { closeSync, open, openSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { access, readFile } from 'node:fs/promises'
 import { Worker } from 'node:worker_threads'
 import { DiskThread } from '../../../../adapters/storage-file/disk-thread.ts'
 import { NodeFiles } from '../../../../adapters/storage-file/files.ts'
@@ -58,6 +58,22 @@ describe('the durable file writer with a busy libuv thread pool', () => {
     const text = (await readFile(directory.at('log'))).toString()
     for (let index = 0; index < 30; index += 1)
       assert.equal(text.slice(index * 40, index * 40 + 4 + index), `${index} `.padStart(4) + '.'.repeat(index))
+  })
+
+  it('syncs a write on the worker thread if the file needs that', async function () {
+    if (process.platform !== 'linux') this.skip()
+    // This device accepts writes but no syncs.
+    const fd = openSync('/dev/null', 'w')
+    const release = blockPool(directory.at('sync-pipe'))
+    const write = { fd, parts: [Buffer.from('one')], position: 0, syncs: true, inPool: () => access('/dev/null') }
+    const thread = new DiskThread()
+    try {
+      await assert.rejects(thread.write(write), { code: 'EINVAL', syscall: 'fdatasync' })
+    } finally {
+      release()
+      await thread.settled()
+      closeSync(fd)
+    }
   })
 
   it('falls back to a worker thread for writes, and delays close() until the write that is stuck in the pool finishes', async function () {
