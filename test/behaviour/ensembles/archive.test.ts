@@ -330,6 +330,23 @@ describe('the archive', () => {
         assert.equal(shipments, 0)
       })
 
+    it('do not start a step during an outage that is already known', async () => {
+      await using replicas = new ArchivedReplicas()
+      const replica = await replicas.join()
+      const jobs = replica.coord.jobs('orders')
+      let shipments = 0
+      await confirm(replicas, replica, '/first')
+      failPuts(replicas)
+      await replicas.until(jobs.work((_, run) => run.step('ship', () => ++shipments)))
+      await replicas.waitFor(() => replica.warnings.some((text) => text.includes('cannot write to the archive')))
+      await replicas.advance(2000)
+      const job = await replicas.until(jobs.submit(1))
+      await replicas.advance(10_000)
+      assert.equal(shipments, 0)
+      heal(replicas)
+      assert.equal(await replicas.until(job.result()), 1)
+    })
+
     it('time out in a step that hangs after the wait', async () => {
       await using replicas = new ArchivedReplicas()
       const jobs = (await replicas.join()).coord.jobs('orders')
