@@ -8,6 +8,9 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 const extensionMsMax = 5000
 
 export class CloseExtension {
+  /** Whether a later call of `close` has set a timeout. */
+  isFrozen = false
+  onFrozen: (() => void) | undefined
   readonly #clock: Clock
   readonly #startedAt: number
   #ms = 0
@@ -30,6 +33,8 @@ export class CloseExtension {
   /** Ignores further progress. */
   freeze(): void {
     this.#msMax = this.#ms
+    this.isFrozen = true
+    this.onFrozen?.()
   }
 
   /** Sets a timer that is postponed as the extension grows. */

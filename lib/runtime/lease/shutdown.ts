@@ -1,6 +1,7 @@
 /**
  * The shutdown of a replica with a bootstrap lease, and all of its time limits. It ends at most `extraMs` after the
- * `timeoutMs` of `close()`, which belongs to the application's running work. The phases are:
+ * `timeoutMs` of `close()`, which belongs to the application's running work. Without a `timeoutMs`,
+ * `extraMs` restarts whenever the uploads make progress. The phases are:
  *
  * 1. `takeOver`: archive the writes of a leader that cannot.
  * 2. The coord gives up the member's vote and leadership, within `leaveMs`, and the core stops.
@@ -25,12 +26,19 @@ export class Shutdown {
   readonly #lease: LeaseLoop
   readonly #clock: Clock
   readonly #timeoutAt: () => number
+  #mayExtend = (): boolean => false
+  #progressAt = Number.NEGATIVE_INFINITY
 
   /** `timeoutAt` returns the end of `timeoutMs`, which a second call of `close()` can bring forward. */
   constructor(lease: LeaseLoop, clock: Clock, timeoutAt: () => number) {
     this.#lease = lease
     this.#clock = clock
     this.#timeoutAt = timeoutAt
+  }
+
+  /** Lets the progress of uploads postpone the deadline while the condition holds. */
+  extendWhile(condition: () => boolean): void {
+    this.#mayExtend = condition
   }
 
   /** Returns undefined if there is nothing to wait for. */
@@ -64,12 +72,18 @@ export class Shutdown {
     }
   }
 
+  #deadline(): number {
+    const { archiver } = this.#lease.archive
+    if (archiver !== undefined && this.#mayExtend()) this.#progressAt = archiver.progress.at
+    return Math.max(this.#timeoutAt(), this.#progressAt) + extraMs
+  }
+
   /** Runs a phase with a signal that aborts after `limitMs`, or when only `laterMs` remain for later phases. */
   async #within<T>(limitMs: number, laterMs: number, phase: (signal: AbortSignal) => T): Promise<Awaited<T>> {
     const limit = new AbortController()
     const limitAt = this.#clock.now() + limitMs
     const remainingMs = (): number =>
-      Math.min(limitAt, this.#timeoutAt() + extraMs - reservedMs.connections - laterMs) - this.#clock.now()
+      Math.min(limitAt, this.#deadline() - reservedMs.connections - laterMs) - this.#clock.now()
     const watch = async (): Promise<void> => {
       while (!limit.signal.aborted && remainingMs() >= 1)
         await sleep(this.#clock, Math.min(pollMs, remainingMs()), limit.signal)

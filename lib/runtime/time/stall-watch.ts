@@ -6,6 +6,7 @@
  * therefore be underestimated by up to half a second on the leader, and up to a second on other members.
  */
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { withTimers } from './with-timers.ts'
 
 interface Stall {
   /** When the stall ended, in monotonic milliseconds. */
@@ -42,16 +43,7 @@ export class StallWatch {
   constructor(clock: Clock, onStall: (ms: number) => void = () => {}) {
     this.#clock = clock
     this.#onStall = onStall
-    this.clock = {
-      now: () => clock.now(),
-      wallNow: () => clock.wallNow(),
-      sinceBoot: () => clock.sinceBoot?.(),
-      suspendedMs: () => clock.suspendedMs?.() ?? 0,
-      setTimer: (delayMs, callback) => this.#setTimer(delayMs, callback),
-      defer: (callback) => clock.defer(callback),
-      afterMicrotasks: (callback) => clock.afterMicrotasks(callback),
-      setRef: (held) => clock.setRef(held),
-    }
+    this.clock = withTimers(clock, (delayMs, callback) => this.#setTimer(delayMs, callback))
   }
 
   /**

@@ -197,6 +197,56 @@ describe('a clean stop with an archive @slow', () => {
     assert.ok(await has(replicas, await replicas.join(), '/last'))
   })
 
+  /** Makes each large upload take 12 s, and writes enough for four of them. */
+  async function writeBacklog(replicas: ArchivedReplicas, { coord }: Replica): Promise<void> {
+    replicas.faultOf = (_, call, name) =>
+      call === 'put' && !name.includes('.head.') && Number(name.split('.').at(-1)) > 100
+        ? { requestMs: 12_000 }
+        : undefined
+    for (let count = 0; count < 19; count += 1) await replicas.until(coord.setData('/first', 'x'.repeat(1e6)))
+    await replicas.until(coord.create('/last', 1))
+  }
+
+  for (const size of [1, 3])
+    it(`waits without a timeoutMs for as long as the uploads of ${size} closing replicas make progress`, async () => {
+      await using replicas = new ArchivedReplicas()
+      const all = size === 1 ? ([await replicas.join()] as const) : await replicas.three()
+      await confirm(replicas, all[0], '/first')
+      await writeBacklog(replicas, all[0])
+      await replicas.close(...all)
+      heal(replicas)
+      const next = await replicas.join()
+      assert.ok(await has(replicas, next, '/last'))
+      assert.equal(next.coord.member.predecessor?.ending, 'closed')
+    })
+
+  it('stops waiting for progress when a second call sets a timeoutMs', async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    await confirm(replicas, replica, '/first')
+    await writeBacklog(replicas, replica)
+    void replica.coord.close()
+    await replicas.advance(5000)
+    const deadline = replicas.now + 30_000
+    await replicas.until(replica.coord.close({ timeoutMs: 0 }))
+    assert.ok(replicas.now <= deadline)
+  })
+
+  it('does not count the repeated parts of a failing snapshot as progress', async () => {
+    await using replicas = new ArchivedReplicas()
+    replicas.faultOf = (_, call, name) => {
+      if (call !== 'get' || !name.includes('.head.')) return undefined
+      replicas.deleteObjects(() => true)
+      return { failure: 'rejected' }
+    }
+    const replica = await replicas.join()
+    await replicas.until(replica.coord.create('/last', 1))
+    const deadline = replicas.now + 35_000
+    await replicas.close(replica)
+    assert.ok(replicas.now <= deadline)
+    assert.match(replica.warnings.join(), /closing with writes that are not in the archive/)
+  })
+
   for (const trouble of ['a hung store and lease', 'slow uploads', 'a second call'])
     it(`ends within timeoutMs plus 30 s with ${trouble}, and leaves the record open`, async () => {
       await using replicas = new ArchivedReplicas({ join: { replaceAfterMs: 30_000 } })
