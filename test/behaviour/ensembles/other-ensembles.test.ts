@@ -79,6 +79,7 @@ describe('a misconfigured process @slow', () => {
     await deployment.start(abc, abc, { disk: 'new' })
     await deployment.start('a b', abc)
     await assertServing('a', 'b')
+    assert.equal(deployment.coord('c').explain().failure, undefined, 'an older ensemble replaces no newer one')
   })
 
   it('is reported on both sides for as long as it serves', async () => {

@@ -135,7 +135,6 @@ export const founding: readonly Scenario[] = [
   {
     origin: 'a rule of this library',
     title: 'a bootstrap member that returns with the disk of a superseded ensemble does not disrupt the new ensemble',
-    mutants: ['X94'],
     play() {
       const [one, two, old] = durable(3) as [MemberSpec, MemberSpec, MemberSpec]
       const blank = { ...old, name: 'x', alias: old.name }
