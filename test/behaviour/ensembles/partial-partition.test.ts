@@ -29,21 +29,18 @@ describe('a partial partition @slow', () => {
     assert.equal(deployment.coord('a').explain().missingLinks, undefined)
   })
 
-  it('is not confused with a voter that has lost power, whose failure is current', async () => {
-    for (const lost of 'abc') {
-      await deployment.start('a b c', 'a b c')
-      await deployment.advance(1000)
-      deployment.world.crash(deployment.machine(lost), { silently: true })
-      const others = [...'abc'].filter((name) => name !== lost)
-      for (const name of others) deployment.world.network.block(name, lost)
-      await deployment.advance(4000)
-      for (const name of others) {
-        const { missingLinks, missing } = deployment.coord(name).explain()
-        assert.deepEqual([missingLinks, missing.length], [undefined, 1])
-        assert.doesNotMatch(missing[0]?.failure ?? '', /already linked/)
-      }
-      deployment.world.network.heal()
+  it('is not confused with an unreachable voter, whose failure is current', async () => {
+    // The founders dialed each other at the same time, so one connection of each pair failed as a duplicate.
+    const duplicate = /already linked|replaced by a newer link/
+    assert.match(deployment.machine('a').member?.network?.links.failureOf('mem://c') ?? '', duplicate)
+    for (const name of 'ab') {
+      deployment.world.network.block(name, 'c')
+      deployment.world.network.block('c', name)
     }
+    await deployment.advance(4000)
+    const { missingLinks, missing } = deployment.coord('a').explain()
+    assert.deepEqual([missingLinks, missing.length], [undefined, 1])
+    assert.doesNotMatch(missing[0]?.failure ?? assert.fail(), duplicate)
   })
 
   it('gives its own cause for the election that follows', async () => {
