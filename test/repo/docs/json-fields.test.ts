@@ -114,7 +114,7 @@ describe('CLI and dashboard JSON output @slow', () => {
     await print('rm PATH', 'rm', '/config/limit')
     for (const command of ['status', 'why', 'who', 'sessions', 'processes', 'events', 'history', 'jobs'])
       await print(command, command)
-    for (const command of ['can-stop', 'voters', 'ls', 'tree']) await print(command, command)
+    for (const command of ['can-stop', 'voters', 'ls', 'tree', 'du']) await print(command, command)
     for (const command of ['queues', 'schedules', 'workers', 'services', 'config']) await print(command, command)
     await coord.keyValue('codes').add('ann')
     await print('keys', 'keys')

@@ -120,7 +120,7 @@ describe('import FILE', () => {
     )
   })
 
-  it('restores configuration and keys, and shows watchers no other value', async () => {
+  it('restores configuration and keys, with one write per value', async () => {
     const limit = await shop.cache('/limit', { default: 0 })
     for (const value of [1, 2, 3]) await limit.set(value)
     await shop.keyValue('codes').set('message', 1, { ttlMs: 600_000 })
@@ -132,7 +132,7 @@ describe('import FILE', () => {
     limit.on('change', () => seen.push(limit.value))
     await restore()
     await until('the value is back', () => limit.value === 3)
-    assert.deepEqual(seen, [3])
+    assert.deepEqual([seen, (await shop.exists('/limit'))?.version], [[3], 0])
     assert.equal((await cli('config', '/shop/limit', 'rollback', '2')).code, 0)
     assert.deepEqual([await valueAt('/limit'), await shop.keyValue('codes').get('message')], [2, 1])
     assert.deepEqual(await shop.keyValue('codes').add('bob', 1), { value: 3, leftMs: undefined })
