@@ -18,7 +18,8 @@ export type Query = Readonly<Record<string, string | number | undefined>>
 /** The timeout for queries. If the server takes longer, its process is assumed to be stalled. */
 const timeoutMs = 10_000
 
-async function request(query: Query, init: RequestInit = {}): Promise<Response> {
+/** Sends a request without a timeout. */
+export async function request(query: Query, init: RequestInit = {}): Promise<Response> {
   const params = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]))
   const response = await fetch(`?${new URLSearchParams(params)}`, { cache: 'no-store', ...init })
   if (response.ok) return response

@@ -5,14 +5,17 @@ import type { Usage } from '../answers.ts'
 import { hrefOf } from './address.ts'
 import { plural, size } from './format.ts'
 import { html } from './html.ts'
-import { fetchQueryJson } from './server.ts'
+import { request } from './server.ts'
 import { amount, table } from './table.ts'
 
 export function Sizes({ path }: { path: string }): ComponentChild {
   const [result, setResult] = useState<Usage | Error | 'pending' | undefined>(undefined)
   const measure = (): void => {
     setResult('pending')
-    fetchQueryJson<Usage>('usage', { path }).then(setResult, setResult)
+    // A large tree takes longer than the timeout of other queries.
+    request({ ask: 'usage', path })
+      .then((response) => response.json() as Promise<Usage>)
+      .then(setResult, setResult)
   }
   const isPending = result === 'pending'
   return html`<div class="sizes">
