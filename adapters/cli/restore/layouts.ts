@@ -1,11 +1,12 @@
 /**
- * Recognizes recipes in a backup. A restore treats their nodes specially, so names alone never suffice: an application
- * may have its own `inbox` or `claims`.
+ * Recognizes recipes in a backup. A restore treats their nodes specially, so a common name does not suffice: an
+ * application may have its own `inbox` or `claims`.
  */
 import { endedCzxidIn, recordIn, startOptionsOf } from '../../../lib/core/jobs/records.ts'
 import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
 import { isUniqueName, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { storesPath } from '../../../lib/recipes/key-value/key-names.ts'
 import { isDelayed, isItem } from '../../../lib/recipes/queues/queue-tree.ts'
 
 export type RecipeKind = 'jobs' | 'queue' | 'tasks' | 'semaphore' | 'schedule'
@@ -49,6 +50,9 @@ export function recipeKindOf(tree: DataTree, path: string, node: Znode): RecipeK
 
 const isJob = (_name: string, { data }: Znode): boolean =>
   isUniqueName(startOptionsOf(data).key) || endedCzxidIn(recordIn(data)) !== undefined
+
+/** Whether a node is a key-value store, whose keys are never sequential nodes. */
+export const isKeyValueStore = (path: string): boolean => parentOf(path).endsWith(storesPath)
 
 /** Whether a node is one of the two counters of an id generator (number-node.ts). */
 export const isIdCounter = (path: string): boolean => /\/(?:\.ids|ids\/%2F[^/]*)$/.test(path)

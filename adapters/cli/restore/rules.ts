@@ -20,7 +20,7 @@ import {
 } from '../copy-tree.ts'
 import { isEphemeral, moved } from '../walk-tree.ts'
 import type { Backup } from './backup.ts'
-import { isIdCounter, jobFolders, recordsEffect } from './layouts.ts'
+import { isIdCounter, isKeyValueStore, jobFolders, recordsEffect } from './layouts.ts'
 
 /** A reason to reject the restore. */
 export type Obstacle = 'steps' | 'renumbered' | 'ephemeral' | 'expiring' | 'invalidPath'
@@ -79,8 +79,9 @@ export class RestoreRules implements CopyRules {
           ? this.#remark('newer', path, 'skip')
           : 'copyIfUnchanged'
       if (this.#isProgress(path) || recordsEffect(path, found?.ttlMs)) return this.#remark('newer', path, 'skip')
-      if (!deletes && there.stat.czxid !== node.czxid && isSequential(nameOf(path), from.node(parentOf(path))))
-        return this.#reject('renumbered', path)
+      const parent = parentOf(path)
+      const isNumbered = !isKeyValueStore(parent) && isSequential(nameOf(path), from.node(parent))
+      if (!deletes && isNumbered && there.stat.czxid !== node.czxid) return this.#reject('renumbered', path)
     }
     if (found === undefined || (found.mode === wanted.mode && found.ttlMs === wanted.ttlMs)) return 'copy'
     if (there.stat.numChildren === 0) return 'replace'
@@ -136,7 +137,7 @@ export class RestoreRules implements CopyRules {
   counterOf(path: string, children: readonly string[]): SequenceCounter {
     const { from } = this.#options
     const node = from.node(path)
-    if (node.creates === 0 || this.#isProgress(path)) return { next: 0 }
+    if (node.creates === 0 || this.#isProgress(path) || isKeyValueStore(path)) return { next: 0 }
     const lasting = children.filter((name) => from.tree.childOf(node, name)?.mode !== 'ephemeral')
     // Revision numbers are shown to operators, and should have no gap.
     if (lasting.some((name) => isSequential(name, node)))

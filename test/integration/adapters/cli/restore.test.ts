@@ -138,6 +138,16 @@ describe('import FILE', () => {
     assert.deepEqual(await shop.keyValue('codes').add('bob', 1), { value: 3, leftMs: undefined })
   })
 
+  it('does not replay the past keys of a key-value store', async () => {
+    const codes = shop.keyValue('codes')
+    for (const key of ['0000000000', 'past']) await codes.set(key, 1)
+    await codes.delete('past')
+    await backUpAndDelete()
+    await codes.set('0000000000', 2)
+    assert.match((await restore()).out, / 0 sequence counters advanced/)
+    assert.equal(await codes.get('0000000000'), 1)
+  })
+
   it('keeps the order and attempts of queue items, and an item that arrives meanwhile', async () => {
     const queue = shop.queue('/mails')
     await queue.put(0)
