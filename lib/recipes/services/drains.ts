@@ -10,13 +10,16 @@ export interface Drains {
   readonly operator: boolean
 }
 
-function fieldsOf(data: Uint8Array | undefined): Readonly<Record<string, unknown>> {
+type Fields = Readonly<Record<string, unknown>>
+
+function fieldsOf(data: Uint8Array | undefined): Fields {
   const stored = fromJson(data)
   return isObject(stored) ? stored : {}
 }
 
-export function drainsIn(data: Uint8Array | undefined): Drains {
-  const { draining, drainedBy } = fieldsOf(data)
+export const drainsIn = (data: Uint8Array | undefined): Drains => drainsOf(fieldsOf(data))
+
+function drainsOf({ draining, drainedBy }: Fields): Drains {
   if (draining !== true) return { application: false, operator: false }
   // Up to release 0.5.0, applications omit `drainedBy`, and operators leave it unchanged. A drain of unknown origin
   // counts as the application's, because the instance may be shutting down.
@@ -27,6 +30,10 @@ export function drainsIn(data: Uint8Array | undefined): Drains {
 
 /** Returns an instance's record with the given drains set or cleared. */
 export function withDrains(data: Uint8Array | undefined, changes: Partial<Drains>): Uint8Array {
-  const drainedBy = { ...drainsIn(data), ...changes }
-  return toJson({ ...fieldsOf(data), draining: drainedBy.application || drainedBy.operator, drainedBy })
+  const fields = fieldsOf(data)
+  return encodeInstance(fields, { ...drainsOf(fields), ...changes })
+}
+
+export function encodeInstance(fields: Fields, drainedBy: Drains): Uint8Array {
+  return toJson({ ...fields, draining: drainedBy.application || drainedBy.operator, drainedBy })
 }

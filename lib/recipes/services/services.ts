@@ -5,20 +5,13 @@
  */
 import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import { CoordError } from '../../base/errors.ts'
-import {
-  type HandleOptions,
-  handleOptions,
-  isOutage,
-  type RecipeContext,
-  startLongLived,
-  toJson,
-} from '../common/context.ts'
+import { type HandleOptions, handleOptions, isOutage, type RecipeContext, startLongLived } from '../common/context.ts'
 import { type ProcessRecord, processOf } from '../common/holder-data.ts'
 import { absolutePath, below, nodeName } from '../common/paths.ts'
 import { PersistentEphemeral } from '../common/persistent-ephemeral.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
-import { drainsIn, withDrains } from './drains.ts'
+import { drainsIn, encodeInstance, withDrains } from './drains.ts'
 import { checkDescription, type ServiceDescription, type ServiceUrl, withAddress } from './service-instance.ts'
 import { ServiceView, type WatchServiceOptions, watchOptions } from './service-view.ts'
 
@@ -156,7 +149,10 @@ export class Registration implements AsyncDisposable {
   }
 
   #encoded(): Uint8Array {
-    return withDrains(toJson({ ...this.#description, owner: this.#owner }), { application: this.#draining })
+    return encodeInstance(
+      { ...this.#description, owner: this.#owner },
+      { application: this.#draining, operator: false },
+    )
   }
 }
 
