@@ -32,8 +32,9 @@ describe('command line validation', () => {
         }
   })
 
-  it('rejects a surplus positional argument for every command', () => {
+  it('rejects a surplus positional argument for every command except `can-stop`, which takes any number', () => {
     for (const [name, { forms }] of Object.entries(commands)) {
+      if (name === 'can-stop') continue
       const [longest] = forms.toSorted((a, b) => b.args.length - a.args.length) as [Form]
       assert.throws(() => check(name, ...exampleOf(longest), 'extra', ...programOf(longest)), UsageError, name)
     }
