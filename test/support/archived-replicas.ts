@@ -4,9 +4,9 @@ import { runPage } from '../../lib/base/paged-call.ts'
 import type { JoinOptions } from '../../lib/index.ts'
 import type { Archive } from '../../lib/ports/index.ts'
 import type { VirtualProcess } from '../../lib/testing/process.ts'
-import type { LeaseCallFault } from '../../lib/testing/virtual-lease.ts'
 import type { WorldOptions } from '../../lib/testing/world.ts'
 import { type Replica, Replicas } from './replicas.ts'
+import type { LeaseCallFault } from './virtual-lease.ts'
 
 export type ArchiveCall = 'put' | 'get' | 'list' | 'delete'
 

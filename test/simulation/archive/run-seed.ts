@@ -14,9 +14,9 @@ import { CoordError } from '../../../lib/base/errors.ts'
 import { sleep } from '../../../lib/base/sleep.ts'
 import { clockDriftMax } from '../../../lib/ports/clock-drift.ts'
 import { Random } from '../../../lib/testing/random.ts'
-import type { LeaseCallFault } from '../../../lib/testing/virtual-lease.ts'
 import { ArchivedReplicas } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'
+import type { LeaseCallFault } from '../../support/virtual-lease.ts'
 
 const episodes = 5
 const ignore = (): void => {}

@@ -11,8 +11,8 @@ import { sleep } from '../../../lib/base/sleep.ts'
 import { clockDriftMax } from '../../../lib/ports/clock-drift.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
-import type { LeaseCallFault } from '../../../lib/testing/virtual-lease.ts'
 import { type Replica, Replicas } from '../../support/replicas.ts'
+import type { LeaseCallFault } from '../../support/virtual-lease.ts'
 import { describeVoterFault, healingMsFor, Invariants } from './invariants.ts'
 
 const episodeCount = 4

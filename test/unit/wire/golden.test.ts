@@ -15,6 +15,7 @@ import { decodeBatch, encodeBatch } from '../../../lib/wire/log.ts'
 import { decodeMessages, encodeMessage } from '../../../lib/wire/messages.ts'
 import * as store from '../../../lib/wire/stored.ts'
 import { bare } from '../../support/bare.ts'
+import { decodeRecords } from '../../support/records.ts'
 import {
   batches,
   decisionRecords,
@@ -63,12 +64,12 @@ for (const [index, batch] of batches.entries()) add(`stored batch ${index + 1}`,
 add('stored epochs', stored.epochs, store.encodeEpochs, store.decodeEpochs)
 add('stored belonging', stored.membershipState, store.encodeMembershipState, store.decodeMembershipState)
 add('stored snapshot head', stored.snapshotHead, store.encodeSnapshotHead, store.decodeSnapshotHead)
-add('stored records', records, store.encodeRecords, store.decodeRecords)
-add('stored sessions with owners', ownedSessions, store.encodeRecords, store.decodeRecords)
-add('stored decisions', decisionRecords, store.encodeRecords, store.decodeRecords)
-add('stored job records', jobRecords, store.encodeRecords, store.decodeRecords)
-add('stored key-value answer', keyValueRecords, store.encodeRecords, store.decodeRecords)
-add('stored topic answer', topicRecords, store.encodeRecords, store.decodeRecords)
+add('stored records', records, store.encodeRecords, decodeRecords)
+add('stored sessions with owners', ownedSessions, store.encodeRecords, decodeRecords)
+add('stored decisions', decisionRecords, store.encodeRecords, decodeRecords)
+add('stored job records', jobRecords, store.encodeRecords, decodeRecords)
+add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecords)
+add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)
 
 const lists = {

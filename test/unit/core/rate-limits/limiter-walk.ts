@@ -12,7 +12,8 @@ import type { Operation, TreeRequest } from '../../../../lib/core/tree/operation
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { sessionIdFrom } from '../../../../lib/core/tree/session-id.ts'
 import { Random } from '../../../../lib/testing/random.ts'
-import { decodeRecords, encodeRecords } from '../../../../lib/wire/stored.ts'
+import { encodeRecords } from '../../../../lib/wire/stored.ts'
+import { decodeRecords } from '../../../support/records.ts'
 
 const path = '/limits/x'
 const fixedPath = '/limits/fixed'

@@ -5,7 +5,7 @@ import type { Batch } from '../../../../lib/core/zab/batch.ts'
 import type { CoreSnapshot } from '../../../../lib/core/zab/state-machine.ts'
 import type { Storage, StorageChange } from '../../../../lib/ports/storage.ts'
 import { GroupCommitter } from '../../../../lib/runtime/store/group-commit.ts'
-import { decodeRecords } from '../../../../lib/wire/stored.ts'
+import { decodeRecords } from '../../../support/records.ts'
 import { Fixture } from '../../core/tree/fixture.ts'
 
 /** A store whose commits complete only when the test ends them. */

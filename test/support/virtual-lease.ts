@@ -1,7 +1,7 @@
 /** An in-memory bootstrap lease on virtual time. Tests can make it slow, stale, read-only or unreachable, or delete it. */
-import type { BootstrapLease } from '../ports/bootstrap-lease.ts'
-import type { VirtualProcess } from './process.ts'
-import type { Scheduler } from './scheduler.ts'
+import type { BootstrapLease } from '../../lib/ports/bootstrap-lease.ts'
+import type { VirtualProcess } from '../../lib/testing/process.ts'
+import type { Scheduler } from '../../lib/testing/scheduler.ts'
 
 /**
  * The delay or failure to inject into one call to the simulated bootstrap lease. By default, the call succeeds without
