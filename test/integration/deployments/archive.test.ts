@@ -1,6 +1,6 @@
 /** The archive over real sockets: with the `thread` option, and in the output of the `status` command. */
 import assert from 'node:assert/strict'
-import { readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { type JoinOptions, joinEnsemble, setWarningHandler, type Warning } from 'embedded-coord'
 import { run } from '../../../adapters/cli/run.ts'
@@ -11,7 +11,10 @@ import { until } from '../sockets/fixture.ts'
 const closed = '{"format":1,"cluster":"old","epoch":1,"addresses":[],"replaceAfterMs":30000,"isClosed":true}'
 const listen = { port: 0 }
 
-/** An options module that keeps the lease and the objects in its own directory. A file `outage` fails all uploads. */
+/**
+ * An options module that keeps the lease and the objects in its own directory. A file `outage` fails all uploads, and a
+ * file `slow` limits them to 400 KB per second.
+ */
 const optionsModule = `
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 const at = (name) => new URL(name, import.meta.url)
@@ -27,6 +30,7 @@ export default {
     description: 'a directory',
     async put(name, bytes) {
       if (existsSync(at('outage'))) throw new Error('the store is down')
+      if (existsSync(at('slow'))) await new Promise((resolve) => setTimeout(resolve, bytes.length / 400))
       writeFileSync(objectAt(name), bytes)
     },
     get: async (name) => (existsSync(objectAt(name)) ? readFileSync(objectAt(name)) : undefined),
@@ -58,6 +62,20 @@ describe('a member with an archive', () => {
     assert.ok((await next.exists('/confirmed')) && (await next.exists('/plain')))
     assert.equal(next.member.predecessor?.ending, 'closed')
   })
+
+  for (const isBounded of [false, true])
+    it(`${isBounded ? 'abandons' : 'finishes'} a minute of uploads in a worker thread ${isBounded ? 'after a second close() with' : 'without'} timeoutMs`, async () => {
+      const coord = await joinEnsemble({ thread, listen })
+      coord.member.on('warning', () => {})
+      await coord.durably(() => coord.create('/value'))
+      writeFileSync(folder.at('slow'), '')
+      await Promise.all(Array.from({ length: 24 }, () => coord.setData('/value', new Uint8Array(1e6))))
+      const closed = coord.close()
+      const count = readdirSync(folder.path).length
+      await until('an upload has finished', () => readdirSync(folder.path).length > count)
+      await (isBounded ? coord.close({ timeoutMs: 0 }) : closed)
+      assert.equal(readFileSync(folder.at('lease'), 'utf8').includes('"isClosed":true'), !isBounded)
+    })
 
   it('rejects an archive object together with thread: true', async () => {
     const stores: JoinOptions = (await import(thread.href)).default
