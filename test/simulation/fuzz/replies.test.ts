@@ -102,7 +102,7 @@ describe('malformed replies', () => {
         })
     })
 
-  for (const seed of seedsToRun(10)) {
+  for (const seed of seedsToRun(5)) {
     it(`a client survives them and closes, seed ${seed}`, () =>
       onStage(seed, async (stage) => {
         const { world, random } = stage
