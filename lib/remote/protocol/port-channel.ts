@@ -1,11 +1,15 @@
 /**
  * A channel to another thread over a `MessagePort`. Large byte arrays are copied once and the copies are transferred,
- * so the sender's buffers are never detached.
+ * so the sender's buffers are never detached. Frames of small calls and replies travel as CBOR, which is faster than
+ * structured clone.
  */
 import type { MessagePort } from 'node:worker_threads'
 import { isBytes } from '../../base/byte-classes.ts'
 import { blockBytes } from '../../base/bytes.ts'
 import type { Channel } from './channel.ts'
+import type { ClientMessage, MemberMessage } from './protocol.ts'
+import { decodeValue, encodeValue } from './value-bytes.ts'
+import { weightOf } from './weight.ts'
 
 /** Wraps a `MessagePort` in a channel. If `isHeld` is false, the channel does not keep the process alive. */
 export function portChannel(port: MessagePort, isHeld = true): Channel {
@@ -19,13 +23,14 @@ export function portChannel(port: MessagePort, isHeld = true): Channel {
       port.on('close', () => handlers.closed(closedBy ?? 'the other thread closed the channel'))
       port.on('messageerror', (error) => close(error.message))
       port.on('message', (message) => {
-        if (closedBy === undefined) handlers.message(message)
+        if (closedBy === undefined) handlers.message(isEncoded(message) ? decodeValue(message.cbor) : message)
       })
       if (!isHeld) port.unref()
     },
     send: (message) => {
       const copies: ArrayBuffer[] = []
-      port.postMessage(hasOthersBytes(message) ? withOwnBytes(message, copies) : message, copies)
+      const encoded = isSmallFrame(message as ClientMessage | MemberMessage) ? tryEncode(message) : undefined
+      port.postMessage(encoded ?? (hasOthersBytes(message) ? withOwnBytes(message, copies) : message), copies)
     },
     close,
   }
@@ -39,6 +44,28 @@ export function portChannel(port: MessagePort, isHeld = true): Channel {
 const unusedBytesMax = blockBytes
 /** Byte arrays above this size are copied and transferred, because structured clone would copy them several times. */
 const clonedBytesMax = 0x4000
+
+interface Encoded {
+  readonly cbor: Uint8Array
+}
+
+const isEncoded = (message: unknown): message is Encoded => (message as Encoded | undefined)?.cbor !== undefined
+
+/** Returns `undefined` for a message that only structured clone supports, such as one with a class instance. */
+function tryEncode(message: unknown): Encoded | undefined {
+  try {
+    return { cbor: encodeValue(message) }
+  } catch {
+    return undefined
+  }
+}
+
+/** A frame with several calls or items needs no weighing, because its sender limits it to `frameWeightMax`. */
+function isSmallFrame(message: ClientMessage | MemberMessage): boolean {
+  if (message?.kind !== 'calls' && message?.kind !== 'items') return false
+  const parts = message.kind === 'calls' ? message.calls : message.items
+  return parts.length > 1 || weightOf(parts) <= clonedBytesMax
+}
 
 const isCopied = ({ buffer, length }: Uint8Array): boolean =>
   length > clonedBytesMax || buffer.byteLength - length > unusedBytesMax
