@@ -8,6 +8,7 @@
  */
 import { isBytes } from '../../base/byte-classes.ts'
 import { CoordError } from '../../base/errors.ts'
+import { type EncodedName, emptyLayout, type Layout, layoutAfter } from './layouts.ts'
 import { asciiAt } from './short-strings.ts'
 
 export const major = { natural: 0, negative: 1, bytes: 2, text: 3, array: 4, object: 5, tag: 6, simple: 7 } as const
@@ -114,13 +115,30 @@ function writeObject(value: object | null, depth: number): void {
     writeHead(major.array, value.length)
     for (const item of value) write(item, depth + 1)
   } else {
-    const names = namesOf(value)
-    writeHead(major.object, names.length)
-    for (const name of names) {
-      writeText(name)
-      write((value as Record<string, unknown>)[name], depth + 1)
-    }
+    writeFields(value as Record<string, unknown>, depth)
   }
+}
+
+function writeFields(value: Record<string, unknown>, depth: number): void {
+  let left = namesOf(value).length
+  let layout: Layout | undefined = emptyLayout
+  writeHead(major.object, left)
+  // In a `for...in` loop, V8 reads the fields without lookups. Inherited fields come last.
+  for (const name in value) {
+    if (left === 0) return
+    left -= 1
+    const field = value[name]
+    layout &&= layoutAfter(layout, name)
+    if (layout === undefined) writeText(name)
+    else writeName(layout.last)
+    write(field, depth + 1)
+  }
+}
+
+function writeName(name: EncodedName): void {
+  reserve(name.length + 3)
+  name.writeAt(view, used)
+  used += name.length
 }
 
 function namesOf(value: object): readonly string[] {
@@ -144,7 +162,7 @@ function writeNumber(value: number): void {
 
 function writeBigint(value: bigint): void {
   const magnitude = value < 0n ? -1n - value : value
-  if (magnitude >> 64n === 0n) {
+  if (magnitude <= 0xffff_ffff_ffff_ffffn) {
     reserve(9)
     buffer[used] = ((value < 0n ? major.negative : major.natural) << 5) | 27
     view.setBigUint64(used + 1, magnitude)
@@ -314,9 +332,29 @@ export class ValueReader {
 
   #object(count: number, depth: number): Record<string, unknown> {
     this.#requireItems(count * 2)
+    const known: unknown[] = []
+    let layout = emptyLayout
+    while (known.length < count) {
+      const longer = this.#layoutAfter(layout)
+      if (longer === undefined) break
+      layout = longer
+      known.push(this.read(depth + 1))
+    }
+    if (known.length === count && layout.build !== undefined) return layout.build(known)
     const value: Record<string, unknown> = {}
-    for (let index = 0; index < count; index += 1) value[this.#name(depth)] = this.read(depth + 1)
+    for (let index = 0; index < known.length; index += 1) value[layout.names[index] as string] = known[index]
+    for (let index = known.length; index < count; index += 1) value[this.#name(depth)] = this.read(depth + 1)
     return value
+  }
+
+  /** Consumes the next field name if it continues the layout. */
+  #layoutAfter({ longer }: Layout): Layout | undefined {
+    for (const layout of longer) {
+      if (!layout.last.isAt(this.view, this.at, this.left)) continue
+      this.at += layout.last.length
+      return layout
+    }
+    return undefined
   }
 
   /** Rejects an item count that the remaining input cannot hold, since each item takes at least one byte. */

@@ -14,8 +14,12 @@ export function weightOf(value: unknown): number {
   // Avoid `Object.values`, which allocates an array per object: a call may contain thousands of operations.
   if (Array.isArray(value)) for (const part of value) weight += weightOf(part)
   else
-    for (const name in value)
-      if (Object.hasOwn(value, name)) weight += weightOf((value as Record<string, unknown>)[name])
+    for (const name in value) {
+      // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the check, but not `Object.hasOwn`.
+      if (!Object.prototype.hasOwnProperty.call(value, name)) continue
+      const part = (value as Record<string, unknown>)[name]
+      weight += typeof part === 'string' || typeof part === 'object' ? weightOf(part) : leafBytes
+    }
   return weight
 }
 

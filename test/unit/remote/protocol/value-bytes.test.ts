@@ -10,6 +10,8 @@ const values: readonly (readonly [name: string, value: unknown])[] = [
   ['strings', ['', 'a', 'ü', '😀', 'x'.repeat(100), 'ü'.repeat(70_000), '\uFEFFmark']],
   ['lone surrogates', ['\ud83d', 'a\ude00b', '\udc00\ud800']],
   ['bytes', [new Uint8Array(), Uint8Array.of(0, 255), new Uint8Array(70_000).fill(7)]],
+  ['objects with a known layout', [{ type: 'data', data: undefined, stat: { type: 1, stat: 2 } }]],
+  ['objects that leave a known layout', [{ type: 1 }, { type: 1, stats: 2 }, { type: 1, stat: 2, id: 3 }, { typ: 1 }]],
   ['nested containers', { a: [{ b: undefined }, []], '': {}, constructor: 1, ü: [[[]]] }],
 ]
 
