@@ -128,3 +128,16 @@ export function machineCpuSeconds(): number {
 
 /** A monotonic clock in milliseconds, shared by all processes on the machine. */
 export const sharedClockMs = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
+
+/** The time that a command may take in addition to its planned duration. */
+const answerTimeoutSeconds = 600
+
+/** Rejects if a child process's command hangs, so that the benchmark fails instead of waiting. */
+export function answerInTime<T>(command: string, answer: Promise<T>, plannedSeconds = 0): Promise<T> {
+  const limit = answerTimeoutSeconds + plannedSeconds
+  let timer: NodeJS.Timeout | undefined
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`${command}: no answer within ${limit} s`)), limit * 1000)
+  })
+  return Promise.race([answer, timeout]).finally(() => clearTimeout(timer))
+}

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { endProcess, scratchFolder, watched } from '../processes.ts'
+import { answerInTime, endProcess, scratchFolder, watched } from '../processes.ts'
 import type { Sample } from './contender.ts'
 
 const compiled = new Map<string, string>()
@@ -33,7 +33,7 @@ export class JavaLoad {
   static async start(name: string, classPath: string, args: readonly string[] = []): Promise<JavaLoad> {
     const all = ['-cp', `${classPath}:${compile(name, classPath)}`, '-Xmx512m', name, ...args]
     const load = new JavaLoad(name, watched(spawn('java', all, { stdio: ['pipe', 'pipe', 'ignore'] })))
-    await load.#lines.next()
+    await answerInTime(name, load.#lines.next())
     return load
   }
 
@@ -41,16 +41,22 @@ export class JavaLoad {
     return this.child.pid as number
   }
 
-  async ask(...words: readonly (string | number)[]): Promise<string> {
+  ask(...words: readonly (string | number)[]): Promise<string> {
+    return this.#run(words, 0)
+  }
+
+  async #run(words: readonly (string | number)[], plannedSeconds: number): Promise<string> {
     this.child.stdin?.write(`${words.map((word) => `${word}`.replaceAll(' ', '-')).join(' ')}\n`)
-    const { value = 'error it ended' } = (await this.#lines.next()) as { value?: string }
+    const line = await answerInTime(`${this.#name}: ${words[0]}`, this.#lines.next(), plannedSeconds)
+    const { value = 'error it ended' } = line as { value?: string }
     if (!value.startsWith('ok')) throw new Error(`${this.#name}: ${words[0]}: ${value}`)
     return value.slice('ok '.length)
   }
 
-  /** Runs a command that returns a count, failures, seconds, and latencies in microseconds. */
+  /** Runs a command whose last word is its duration. It returns a count, failures, seconds, and latencies in µs. */
   async sample(...words: readonly (string | number)[]): Promise<Sample> {
-    const [count = 0, failed = 0, seconds = 0, ...micros] = (await this.ask(...words)).split(' ').map(Number)
+    const answer = await this.#run(words, Number(words.at(-1)))
+    const [count = 0, failed = 0, seconds = 0, ...micros] = answer.split(' ').map(Number)
     return { count, failed, seconds, latenciesMs: micros.map((one) => one / 1000) }
   }
 

@@ -1,6 +1,6 @@
 /** A benchmark child process, controlled over IPC. See `serveCommands` in lanes.mjs. */
 import { type ChildProcess, fork } from 'node:child_process'
-import { endProcess, watched } from '../processes.ts'
+import { answerInTime, endProcess, watched } from '../processes.ts'
 
 interface Answer {
   readonly id: number
@@ -12,9 +12,6 @@ interface Waiting {
   readonly resolve: (result: unknown) => void
   readonly reject: (error: Error) => void
 }
-
-/** The time that a command may take in addition to its `seconds`. */
-const answerTimeoutSeconds = 600
 
 export class NodeProcess {
   readonly child: ChildProcess
@@ -46,17 +43,15 @@ export class NodeProcess {
     return this.child.pid as number
   }
 
-  /** Runs a command in the process. Rejects if the command hangs, so that the benchmark fails instead of waiting. */
+  /** Runs a command in the process. */
   ask<T>(command: string, message: object = {}): Promise<T> {
     this.#lastId += 1
     const id = this.#lastId
-    const limit = answerTimeoutSeconds + ('seconds' in message ? Number(message.seconds) : 0)
-    let timer: NodeJS.Timeout | undefined
-    return new Promise<T>((resolve, reject) => {
-      timer = setTimeout(() => reject(new Error(`${command}: no answer within ${limit} s`)), limit * 1000)
+    const answer = new Promise<T>((resolve, reject) => {
       this.#waiting.set(id, { resolve: resolve as (result: unknown) => void, reject })
       this.child.send({ id, command, ...message })
-    }).finally(() => clearTimeout(timer))
+    })
+    return answerInTime(command, answer, 'seconds' in message ? Number(message.seconds) : 0)
   }
 
   /** Kills the process without warning, to simulate a crash. */
