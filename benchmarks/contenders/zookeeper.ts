@@ -36,7 +36,7 @@ export class ZooKeeperServers {
       (_, index) => `server.${index + 1}=127.0.0.1:${allPorts[size + index]}:${allPorts[2 * size + index]}`,
     )
     for (const [index, port] of this.ports.entries()) {
-      const home = join(this.#folder, `${index}`)
+      const home = this.folderOf(index)
       mkdirSync(join(home, 'data'), { recursive: true })
       writeFileSync(join(home, 'data', 'myid'), `${index + 1}`)
       const lines = [
@@ -76,13 +76,17 @@ export class ZooKeeperServers {
     return this.ports.map((port) => `127.0.0.1:${port}`).join(',')
   }
 
+  folderOf(index: number): string {
+    return join(this.#folder, `${index}`)
+  }
+
   process(index: number): ChildProcess {
     return this.#processes[index] as ChildProcess
   }
 
   restart(index: number): void {
     const main = this.ports.length === 1 ? 'ZooKeeperServerMain' : 'quorum.QuorumPeerMain'
-    const config = join(this.#folder, `${index}`, 'zoo.cfg')
+    const config = join(this.folderOf(index), 'zoo.cfg')
     const args = ['-cp', jar, ...this.#flags, `org.apache.zookeeper.server.${main}`, config]
     this.#processes[index] = startServer('java', args, {}, index === 0 ? this.#firstUnder : [])
   }

@@ -1,11 +1,15 @@
 /** Measures memory per znode and restart time for a large tree, with 100 B values and 1,000 children per parent. */
 
+import { execFileSync } from 'node:child_process'
+import { cpSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { defaultLimits } from '../../lib/runtime/limits.ts'
+import type { Durability } from '../contenders/contender.ts'
 import { EmbeddedEnsemble, type EmbeddedOptions, embeddedFileName } from '../contenders/embedded.ts'
 import type { JavaLoad } from '../contenders/java-load.ts'
 import { NodeProcess } from '../contenders/node-load.ts'
 import { startZooKeeperLoad, ZooKeeperServers } from '../contenders/zookeeper.ts'
-import { cpuSeconds, endProcess, residentMiB } from '../processes.ts'
+import { cpuSeconds, endProcess, removeFolder, residentMiB, scratchFolder, until } from '../processes.ts'
 import { transposed } from '../windows.ts'
 import { hasPeer, type Row, type Settings, type Workload } from '../workload.ts'
 
@@ -42,8 +46,11 @@ async function embeddedFootprint(znodes: number): Promise<Row> {
 }
 
 /** Starts a ZooKeeper server and a load generator, and fills the tree. */
-async function filledZooKeeper(znodes: number): Promise<{ servers: ZooKeeperServers; load: JavaLoad }> {
-  const servers = await ZooKeeperServers.start('memory', 1, growingHeap)
+async function filledZooKeeper(
+  znodes: number,
+  durability: Durability,
+): Promise<{ servers: ZooKeeperServers; load: JavaLoad }> {
+  const servers = await ZooKeeperServers.start(durability, 1, growingHeap)
   const load = await startZooKeeperLoad()
   await load.ask('sessions', fillSessions, servers.hosts)
   await load.ask('fill', znodes, bytes)
@@ -54,7 +61,7 @@ async function zookeeperFootprint(znodes: number): Promise<Row> {
   const empty = await ZooKeeperServers.start('memory', 1, growingHeap)
   const before = { resident: residentMiB(empty.pids), live: empty.liveHeapBytes(0) }
   await empty.stop()
-  const { servers, load } = await filledZooKeeper(znodes)
+  const { servers, load } = await filledZooKeeper(znodes, 'memory')
   const resident = residentMiB(servers.pids)
   const live = servers.liveHeapBytes(0)
   await load.stop()
@@ -129,47 +136,95 @@ export const idle: Workload = {
   },
 }
 
-/** Lets a checkpoint that started during the fill finish before the kill. */
-const restMs = 20_000
-/** The maximum number of restarts per contender. */
+/** An idle member that starts no checkpoint for this long has none due. */
+const settledMs = 3 * defaultLimits.quiet.ms
+const checkpointTimeoutMs = 600_000
+/** The maximum number of restarts per contender and case. */
 const restartsMax = 3
 
-async function embeddedRestarts(
-  znodes: number,
-  { runs, smoke }: Settings,
-  options: EmbeddedOptions = {},
-): Promise<Row> {
-  const ensemble = await EmbeddedEnsemble.start('disk', 1, options)
-  await ensemble.members[0]?.ask('fill', { first: 0, count: znodes, bytes })
-  await sleep(smoke ? 0 : restMs)
-  const restarts: Record<string, number>[] = []
-  for (let turn = 0; turn < Math.min(runs, restartsMax); turn += 1) {
-    await ensemble.members[0]?.kill()
-    const began = performance.now()
-    const member = await ensemble.join(0)
-    await member.ask('prepare', { keys: 1, bytes })
-    restarts.push({ 'restart ms': performance.now() - began, 'CPU s': cpuSeconds([member.pid]) })
-  }
-  await ensemble.stop()
-  return { setting: settingOf(znodes), contender: ensemble.name, figures: transposed(restarts) }
+/** A running member or server whose tree has just been filled. */
+interface Restartable {
+  readonly name: string
+  readonly folder: string
+  kill(): Promise<void>
+  /** Starts the process, commits a write, and returns the process ids. */
+  restart(): Promise<readonly number[]>
+  /** Waits until the restarted process has written a checkpoint of the replayed log. */
+  checkpointed?(): Promise<void>
 }
 
-async function zookeeperRestarts(znodes: number, { runs, smoke }: Settings): Promise<Row> {
-  const { servers, load } = await filledZooKeeper(znodes)
-  await sleep(smoke ? 0 : restMs)
+/** Kills the process and restarts it several times, always from the same files, because a restart may shorten the log. */
+async function restartRow(subject: Restartable, setting: string, runs: number): Promise<Row> {
+  const saved = scratchFolder('restart')
   const restarts: Record<string, number>[] = []
   for (let turn = 0; turn < Math.min(runs, restartsMax); turn += 1) {
-    await endProcess(servers.process(0))
+    await subject.kill()
+    const [from, to] = turn === 0 ? [subject.folder, saved] : [saved, subject.folder]
+    rmSync(to, { recursive: true })
+    cpSync(from, to, { recursive: true })
+    // Otherwise, the restart's first sync would wait for the copy.
+    execFileSync('sync', ['--file-system', to])
     const began = performance.now()
-    servers.restart(0)
-    await servers.ready()
-    await load.ask('sessions', 1, servers.hosts)
-    await load.ask('prepare', 1, bytes)
-    restarts.push({ 'restart ms': performance.now() - began, 'CPU s': cpuSeconds(servers.pids) })
+    const pids = await subject.restart()
+    restarts.push({ 'restart ms': performance.now() - began, 'CPU s': cpuSeconds(pids) })
   }
+  removeFolder(saved)
+  return { setting, contender: subject.name, figures: transposed(restarts) }
+}
+
+async function restartRows(subject: Restartable, { znodes, runs, smoke }: Settings): Promise<Row[]> {
+  const longLog = await restartRow(subject, `${settingOf(znodes)}, with a long log`, runs)
+  if (!smoke) await subject.checkpointed?.()
+  return [longLog, await restartRow(subject, `${settingOf(znodes)}, after a checkpoint`, runs)]
+}
+
+async function embeddedRestarts(znodes: number, settings: Settings, options: EmbeddedOptions = {}): Promise<Row[]> {
+  const ensemble = await EmbeddedEnsemble.start('disk', 1, options)
+  let member = ensemble.members[0] as NodeProcess
+  await member.ask('fill', { first: 0, count: znodes, bytes })
+  const isSettled = async (): Promise<boolean> => (await member.ask<number>('msWithoutCheckpoint')) > settledMs
+  const subject: Restartable = {
+    name: ensemble.name,
+    folder: ensemble.folderOf(0),
+    kill: () => member.kill(),
+    async restart() {
+      member = await ensemble.join(0)
+      await member.ask('prepare', { keys: 1, bytes })
+      return ensemble.pids
+    },
+    async checkpointed() {
+      await sleep(settledMs)
+      await until('the last checkpoint', isSettled, checkpointTimeoutMs)
+    },
+  }
+  const rows = await restartRows(subject, settings)
+  await ensemble.stop()
+  return rows
+}
+
+/** ZooKeeper writes a snapshot before it starts serving, so there is no checkpoint to wait for. */
+async function zookeeperRestarts(znodes: number, settings: Settings): Promise<Row[]> {
+  const { servers, load } = await filledZooKeeper(znodes, 'disk')
+  const subject: Restartable = {
+    name: 'ZooKeeper',
+    folder: servers.folderOf(0),
+    async kill() {
+      // Close the sessions now, so that closing them does not count as restart time.
+      await load.ask('sessions', 0, servers.hosts)
+      await endProcess(servers.process(0))
+    },
+    async restart() {
+      servers.restart(0)
+      await servers.ready()
+      await load.ask('sessions', 1, servers.hosts)
+      await load.ask('prepare', 1, bytes)
+      return servers.pids
+    },
+  }
+  const rows = await restartRows(subject, settings)
   await load.stop()
   await servers.stop()
-  return { setting: settingOf(znodes), contender: 'ZooKeeper', figures: transposed(restarts) }
+  return rows
 }
 
 export const recovery: Workload = {
@@ -177,11 +232,11 @@ export const recovery: Workload = {
   async run(settings) {
     const { znodes } = settings
     settings.progress(`recovery: ${znodes} znodes`)
-    const rows = [await embeddedRestarts(znodes, settings)]
+    const rows = await embeddedRestarts(znodes, settings)
     if (hasPeer(settings, embeddedFileName)) {
-      rows.push(await embeddedRestarts(znodes, settings, { name: embeddedFileName, store: 'file' }))
+      rows.push(...(await embeddedRestarts(znodes, settings, { name: embeddedFileName, store: 'file' })))
     }
-    if (hasPeer(settings, 'zookeeper')) rows.push(await zookeeperRestarts(znodes, settings))
+    if (hasPeer(settings, 'zookeeper')) rows.push(...(await zookeeperRestarts(znodes, settings)))
     return rows
   },
 }
