@@ -12,7 +12,10 @@ export function withPageRunner(signal: AbortSignal, runner: PageRunner): AbortSi
   return signal
 }
 
-/** Makes one idempotent request of the call that was given `signal`. */
+/**
+ * Makes one of a call's requests, such as for one page of a listing. If the caller has attached a runner to `signal`,
+ * the runner may repeat the request, which must therefore be idempotent.
+ */
 export function runPage<T>(signal: AbortSignal, request: PageRequest<T>): Promise<T> {
   return runners.get(signal)?.(request) ?? request(signal)
 }

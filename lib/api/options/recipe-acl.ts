@@ -11,13 +11,15 @@ export interface RecipeAcl {
 }
 
 /**
- * A client or namespace that has a `recipeAcl`. Recipes open no node at or below its root further than that ACL. They
- * use the nodes that they find, so whoever may create in an ancestor could plant a queue or a finished `runOnce`.
+ * A client or namespace that has a `recipeAcl`. Ancestors at or below its root admit only that ACL. Recipes use the
+ * nodes that they find, so whoever may create in an ancestor could plant a queue or a finished `runOnce`.
  */
 export interface ProtectedNamespace {
-  /** The root and the ACL of the outermost such namespace. `acl` is that of the innermost. */
+  /** The path of the outermost protected namespace, if several are nested. */
   readonly root: string
+  /** The `recipeAcl` of the outermost protected namespace. */
   readonly rootAcl: readonly AclEntry[]
+  /** The `recipeAcl` of the innermost protected namespace. */
   readonly acl: readonly AclEntry[]
 }
 

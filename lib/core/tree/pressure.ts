@@ -19,7 +19,10 @@ export interface PressureContext {
   readonly stamp: EntryStamp
   /** Whether the current operation is exempt from the budget. */
   continuesWork?: boolean | undefined
-  /** Whether the current item may use the reserve. If so, it is never exempt. */
+  /**
+   * Whether the current item may use the reserve. Such an item is rejected once the reserve is spent, even if
+   * `continuesWork` is set.
+   */
   usesReserve?: boolean | undefined
   /** Whether the budget has rejected the current operation, or one of its items. */
   isOverBudget?: boolean | undefined

@@ -32,7 +32,7 @@ export function withoutCreators<A extends Acl>(acl: A): A | readonly AclEntry[] 
   return index > 0 && isMarker(acl[index]) ? acl.slice(0, index) : acl
 }
 
-/** Whether the entry treats this ACL as that of a shared ancestor. */
+/** Whether the ACL marks a shared ancestor. Log entries below the feature level of 0.5.0 ignore the marker. */
 export function isShared({ stamp }: Writer, acl: Acl): boolean {
   return withoutCreators(acl) !== acl && (stamp.level ?? featureLevel) >= featureLevels['0.5.0']
 }

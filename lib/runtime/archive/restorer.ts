@@ -156,7 +156,10 @@ export class Restorer {
     onRestored()
   }
 
-  /** Loads the chain if it is ahead of this process. A damaged object is skipped if the others reach the same end. */
+  /**
+   * Loads the chain's snapshot and log if they end at a higher zxid than this process's own state. If an object is
+   * damaged, another chain in the same directory is used instead, provided that it ends at the same zxid.
+   */
   async #loadChain(
     listing: Listing,
     chain: Chain,
