@@ -13,6 +13,7 @@ export class IdQueue<T> {
   #base = 1
   /** The index of the first occupied slot. */
   #head = 0
+  #size = 0
   readonly #emptyMax: number
 
   /** `emptyMax` is the number of leading empty slots at which the array is compacted. */
@@ -22,6 +23,11 @@ export class IdQueue<T> {
 
   get isEmpty(): boolean {
     return this.#head === this.#slots.length
+  }
+
+  /** The number of items. */
+  get size(): number {
+    return this.#size
   }
 
   /** The number of slots from the first item on, including holes left by out-of-order removals. */
@@ -39,6 +45,7 @@ export class IdQueue<T> {
     assert(number >= this.#base + this.#slots.length, 'ids must be added in increasing order')
     while (this.#base + this.#slots.length < number) this.#slots.push(undefined)
     this.#slots.push(item)
+    this.#size += 1
   }
 
   /** Appends an item under the next id. */
@@ -55,6 +62,7 @@ export class IdQueue<T> {
     const item = this.get(number)
     if (item === undefined) return undefined
     this.#slots[number - this.#base] = undefined
+    this.#size -= 1
     while (this.#head < this.#slots.length && this.#slots[this.#head] === undefined) this.#head += 1
     if (this.#head >= this.#emptyMax && this.#head * 2 >= this.#slots.length) this.#compact()
     return item
