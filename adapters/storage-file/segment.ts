@@ -73,13 +73,14 @@ export function decodeHeaderPage(page: Buffer, name: string): Segment {
 
 /**
  * Writes a fully allocated segment, optionally with a first frame, under a temporary name. It becomes part of the log
- * when the caller renames it.
+ * when the caller renames it. If `signal` aborts, it rejects before the next block.
  */
 export async function writeSegment(
   files: Files,
   name: string,
   segment: Segment,
   first: readonly Uint8Array[] = [],
+  signal?: AbortSignal,
 ): Promise<void> {
   await withFile(files, name, 'new', async (file) => {
     const firstBytes = first.reduce((sum, { length }) => sum + length, 0)
@@ -88,6 +89,7 @@ export async function writeSegment(
     // so it is zero-filled in large blocks.
     const zeros = Buffer.alloc(first.length > 0 ? Math.min(pieceBytes, segment.bytes) : pieceBesideLog(segment))
     for (let at = pageBytes + firstBytes; at < segment.bytes; at += zeros.length) {
+      signal?.throwIfAborted()
       await file.write([zeros.subarray(0, segment.bytes - at)], at)
       // Sync after each block, so that a concurrent log write never has to wait for a large amount of dirty data to be
       // flushed.

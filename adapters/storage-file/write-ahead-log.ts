@@ -50,6 +50,7 @@ export class WriteAheadLog {
   #sequence: number
   #crc: number
   #next: Promise<Segment | undefined> | undefined
+  readonly #preallocation = new AbortController()
   #background: Promise<unknown> = Promise.resolve()
   /** The number of the oldest segment that has not yet been scheduled for deletion or reuse. */
   #oldest: number
@@ -144,6 +145,14 @@ export class WriteAheadLog {
     await this.#background
   }
 
+  /**
+   * Stops zero-filling the next segment, which takes many syncs. Call it before closing: the next owner discards a
+   * preallocated segment anyway.
+   */
+  stopPreallocating(): void {
+    this.#preallocation.abort()
+  }
+
   /** Waits for background tasks and closes the current segment. */
   async close(): Promise<void> {
     await this.#background
@@ -156,9 +165,15 @@ export class WriteAheadLog {
     this.#background = this.#next
   }
 
-  #prepare(): Promise<Segment> {
+  async #prepare(): Promise<Segment> {
     const { number, store, bytes } = this.#segment
-    return this.#make({ number: number + 1, store, bytes: Math.min(2 * bytes, this.#segmentBytes) })
+    try {
+      return await this.#make({ number: number + 1, store, bytes: Math.min(2 * bytes, this.#segmentBytes) })
+    } catch (error) {
+      if (!this.#preallocation.signal.aborted) throw error
+      // Leave a segment with only a header. Without a successor, recovery could not notice the loss of the last segment.
+      return await this.#make({ number: number + 1, store, bytes: pageBytes })
+    }
   }
 
   /** Creates a segment file, recycling a spare file of the same size if there is one. */
@@ -167,7 +182,7 @@ export class WriteAheadLog {
     const [spare] = index === -1 ? [] : this.#spares.splice(index, 1)
     const name = spare?.name ?? spareName(segment.number)
     try {
-      if (spare === undefined) await writeSegment(this.#files, name, segment)
+      if (spare === undefined) await writeSegment(this.#files, name, segment, [], this.#preallocation.signal)
       else await rewriteSegment(this.#files, name, segment)
       await this.#files.rename(name, segmentName(segment.number))
       await this.#files.syncDirectory()

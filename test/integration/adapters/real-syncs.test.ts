@@ -119,7 +119,7 @@ describe('the real sync calls', () => {
       assert.deepEqual(takeByFile(), {
         '.': 'sync',
         a: 'sync',
-        'a/b': 'sync sync sync sync sync',
+        'a/b': 'sync sync sync sync',
         'a/b/spare-1': 'write write sync sync rename',
         'a/b/spare-2': 'write write sync sync rename',
         'a/b/owner-new': 'write sync rename',
