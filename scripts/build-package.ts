@@ -44,8 +44,8 @@ const entries = listEntryPoints().map(({ source }) => source.replace(/\.ts$/, ''
 const program = bin.replace(/^\.\/dist\/|\.js$/g, '')
 /** Additional build entries: the targets of package.json's `imports`, and the worker thread's script. */
 const besideEntries = [
-  'adapters/transport-websocket/ws',
-  'adapters/transport-websocket/ws-static',
+  'adapters/http-shared/ws',
+  'adapters/http-shared/ws-static',
   'lib/thread/start-built',
   'lib/thread/start-bun',
   'lib/thread/worker',
@@ -63,7 +63,7 @@ const common: BuildOptions = {
 const wsByCondition: Plugin = {
   name: 'ws-by-condition',
   setup(bundler) {
-    bundler.onResolve({ filter: /^(?:\.|\.\.\/transport-websocket)\/ws\.ts$/ }, () => ({ path: '#ws', external: true }))
+    bundler.onResolve({ filter: /^(?:\.|\.\.\/http-shared)\/ws\.ts$/ }, () => ({ path: '#ws', external: true }))
   },
 }
 
@@ -168,9 +168,7 @@ async function buildModules(): Promise<readonly string[]> {
     metafile: true,
   })
   // These files are never loaded as CommonJS.
-  const notRequired = [program, 'adapters/transport-websocket/ws', 'lib/thread/start-bun'].map(
-    (name) => `${outdir}/${name}.js`,
-  )
+  const notRequired = [program, 'adapters/http-shared/ws', 'lib/thread/start-bun'].map((name) => `${outdir}/${name}.js`)
   return Object.keys(metafile.outputs).filter((file) => file.endsWith('.js') && !notRequired.includes(file))
 }
 
@@ -246,8 +244,8 @@ async function bundleStandalone(
  * - The program of a member's thread as a string, for bundles and compiled binaries (lib/thread/start-bun.ts).
  */
 async function buildForBun(): Promise<void> {
-  const ws = await bundleStandalone('adapters/transport-websocket/ws-static.ts')
-  writeFileSync(`${outdir}/adapters/transport-websocket/ws-bun.cjs`, ws.licenses + ws.code)
+  const ws = await bundleStandalone('adapters/http-shared/ws-static.ts')
+  writeFileSync(`${outdir}/adapters/http-shared/ws-bun.cjs`, ws.licenses + ws.code)
   const noNestedThread: Plugin = {
     name: 'no-nested-thread',
     setup(bundler) {

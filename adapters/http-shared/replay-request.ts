@@ -4,15 +4,16 @@
  * `shouldUpgradeCallback`, and when a framework forwards upgrades from a second server. The request head is pushed back
  * onto the socket without the `Upgrade` header, and the server parses the request again.
  */
-import { createServer, type IncomingMessage, type Server } from 'node:http'
+import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { rejectUpgrade } from './port-servers.ts'
+import { http } from './ws.ts'
 
 /**
  * Node's internal connection listener, which attaches the HTTP parser to a socket. It is called directly, because
  * emitting `connection` would report the same connection to the application twice.
  */
-const [parseRequests] = createServer().listeners('connection') as [((this: Server, socket: Duplex) => void)?]
+let parseRequests: ((this: Server, socket: Duplex) => void) | undefined
 
 /** Node's limit for `rawHeaders.length` if `maxHeadersCount` is not set. */
 const defaultRawHeadersMax = 2000
@@ -25,6 +26,7 @@ const consumesUpgradeBody = Number.parseInt(process.versions.node, 10) >= 26
  * cannot be reproduced exactly, because wrong framing would allow request smuggling.
  */
 export function replayRequest(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  parseRequests ??= http().createServer().listeners('connection')[0] as typeof parseRequests
   if (mayHaveDroppedHeaders(server, request)) rejectUpgrade(socket, 431, 'too many headers')
   else if (parseRequests === undefined || (consumesUpgradeBody && hasBody(request)))
     rejectUpgrade(

@@ -7,10 +7,11 @@
  * never have. Each listener responds with its own random token.
  */
 import cluster from 'node:cluster'
-import { request as httpRequest, type IncomingMessage } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { clearTimeout, monotonicNow, setTimeout } from '../../lib/base/ambient.ts'
 import { CoordError } from '../../lib/base/errors.ts'
+import { http } from '../http-shared/ws.ts'
 import { connectOptions } from './connect-options.ts'
 import type { TlsOptions } from './limits.ts'
 import { portPerWorkerHint } from './port.ts'
@@ -74,7 +75,7 @@ function explain(address: string): string {
  */
 function isAnother({ address, token, tls, serverName }: OwnAddress): Promise<boolean> {
   const url = `${address.replace(/^ws/, 'http')}${query}`
-  const send = url.startsWith('https:') ? httpsRequest : httpRequest
+  const send = url.startsWith('https:') ? httpsRequest : http().request
   return new Promise((resolve) => {
     const headers = { Connection: 'Upgrade', Upgrade: 'websocket' }
     const request = send(url, { ...connectOptions(address, tls, serverName), agent: false, headers })

@@ -37,6 +37,8 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
 
   it('loads every entry point with import and require', () => project.check(command('entries')))
 
+  if (runtime.kind === 'node') it('starts without loading undici', () => project.check(command('no-undici')))
+
   it("runs the README's programs", async () => {
     assert.ok(readmePrograms.length > 0)
     const runs = []

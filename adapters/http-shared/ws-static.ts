@@ -1,7 +1,8 @@
 /**
- * Loads the `ws` package with a static import, so that every bundler includes the package and evaluates it before the
+ * Loads `ws` and `node:http` with static imports, so that every bundler includes `ws` and evaluates it before the
  * modules that depend on it.
  */
+import nodeHttp from 'node:http'
 import { WebSocket, WebSocketServer } from 'ws'
 
 /** @internal */
@@ -9,3 +10,6 @@ export const ws = (): { WebSocket: typeof WebSocket; WebSocketServer: typeof Web
   WebSocket,
   WebSocketServer,
 })
+
+/** @internal */
+export const http = (): typeof nodeHttp => nodeHttp
