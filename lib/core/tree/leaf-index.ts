@@ -59,13 +59,10 @@ export class LeafIndex {
   addNew(address: Address): boolean {
     const hash = this.#nodes.nameHashAt(address)
     const slots = this.#slots
-    let name: string | undefined
     for (let at = hash, tries = 1; tries <= triesMax; at = (at + tries) | 0, tries += 1) {
       const slot = slots[at & (slots.length - 1)] as number
       if (slot === never) break
-      if (slot === gone || this.#nodes.nameHashAt(slot - taken) !== hash) continue
-      name ??= this.#nodes.nameAt(address)
-      if (this.#nodes.isNamed(slot - taken, name)) return false
+      if (slot !== gone && this.#nodes.haveSameName(slot - taken, address)) return false
     }
     if (this.#others.size > 0 && this.#others.has(this.#nodes.nameAt(address))) return false
     this.#put(address, hash)

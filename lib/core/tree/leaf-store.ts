@@ -164,6 +164,21 @@ export class LeafStore {
     return true
   }
 
+  /** Compares from the end, because siblings often share a prefix. */
+  haveSameName(one: Address, other: Address): boolean {
+    const { bytes, size } = this.#blockAt(one)
+    const { bytes: otherBytes, size: otherSize } = this.#blockAt(other)
+    const at = startOf(one, size)
+    const otherAt = startOf(other, otherSize)
+    const length = bytes.view.getUint8(at + slotHead.nameLength)
+    if (otherBytes.view.getUint8(otherAt + slotHead.nameLength) !== length) return false
+    const start = startOfName(bytes.view, at)
+    const otherStart = startOfName(otherBytes.view, otherAt)
+    for (let index = length - 1; index >= 0; index -= 1)
+      if (bytes.view.getUint8(start + index) !== otherBytes.view.getUint8(otherStart + index)) return false
+    return true
+  }
+
   frozenAt(address: Address): number {
     const { bytes, size } = this.#blockAt(address)
     return bytes.view.getUint32(startOf(address, size) + slotHead.frozen)
