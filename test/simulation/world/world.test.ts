@@ -20,7 +20,8 @@ function assertPassed(plan: Plan, result: RunResult | Failure): asserts result i
 }
 
 describe('deterministic simulation of the whole library', () => {
-  for (const seed of [8, 11]) {
+  // In the last seed, a session is lost with a held reply while its member reopens its store.
+  for (const seed of [8, 11, 236_931_882]) {
     it(`passes all checks for seed ${seed}`, async () => {
       const plan = planOf(seed)
       assertPassed(plan, await runPlan(plan))
