@@ -83,6 +83,14 @@ describe('import FILE', () => {
     })
   }
 
+  it('is recorded in the history with its reason, unless it is a dry run', async () => {
+    await backUpAndDelete()
+    await attempt('/shop --dry-run')
+    assert.doesNotMatch((await cli('history')).out, /import/)
+    await restore('/shop --reason mistake')
+    assert.match((await cli('history')).out, /\/shop .*import: mistake/)
+  })
+
   it('restores values, ACLs, modes, TTLs and quotas, in place and at another path', async () => {
     await shop.create('/read-only/child', 1, { parents: true })
     await shop.setAcl('/read-only', [{ scheme: 'world', id: 'anyone', permissions: 'r' }])
