@@ -126,7 +126,7 @@ function vacancyNotes({ voters, seats }: Configuration, machines: readonly Domai
 }
 
 function causeOf(zab: Zab, configuration: Configuration, domain: Domain): string {
-  const { voters, founders, chosen = [] } = configuration
+  const { voters, observers, founders, pinned, chosen = [] } = configuration
   const remains = (id: MemberId): boolean => !includes(domain, id)
   const others = voters.filter(({ id }) => remains(id))
   if (isQuorum([configuration], remains)) {
@@ -134,9 +134,11 @@ function causeOf(zab: Zab, configuration: Configuration, domain: Domain): string
     if (absent.length > 0) return `other voters are unavailable: restart or replace ${absent.join(', ')}`
     return 'the other voters are not all connected to each other: check the network between them'
   }
-  if (founders.length > 0 && !others.some(({ address }) => founders.includes(address)))
-    return 'it runs every founder that votes: list founders on three machines in peers, and keep them running'
   const share = `it runs ${voters.length - others.length} of the ${voters.length} voters`
+  const demoted = observers.filter(({ id, name }) => remains(id) && pinned.includes(name)).map(({ name }) => name)
+  if (demoted.length > 0) return `${share}, and an operator demoted ${demoted.join(', ')}: promote a member elsewhere`
+  if (founders.length > 0 && !others.some(({ address }) => founders.includes(address)))
+    return 'it runs every founder that votes: restart the other founders, or list founders on three machines in peers'
   const promoted = domain.members.filter(({ name }) => chosen.includes(name)).map(({ name }) => name)
   if (promoted.length > 0) return `${share}, and an operator promoted ${promoted.join(', ')}: demote a voter there`
   if (areSeatsFixed(configuration) && voters.length !== domainsMin)

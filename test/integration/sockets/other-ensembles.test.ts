@@ -52,6 +52,14 @@ describe('a changed configuration', () => {
     assert.deepEqual([code, JSON.parse(out).otherEnsembles[0].clusterId], [6, coords[1]?.member.clusterId])
   })
 
+  it('shows the new address of a growing member in `status`', async () => {
+    const ports = await freePorts(3)
+    await (await join({ storage: store() })).close()
+    const { member } = await join({ storage: store(), listen: { port: ports[0] as number }, peers: ports.map(urlOf) })
+    const { out } = await runCli(['status', '--timeout', '50', '--peers', member.address], {})
+    assert.deepEqual([out.includes(member.address), out.includes('local:')], [true, false], out)
+  })
+
   for (const kind of ['share', 'discovery'])
     it(`rejects a member that ran alone, with ${kind}`, async () => {
       const [port = 0] = await freePorts(1)

@@ -49,7 +49,9 @@ describe('the commands for voters', () => {
   })
 
   it('reject a change that would end the quorum', async () => {
-    for (const name of ['m1', 'm2']) assert.equal((await cli(`voters demote ${name}`)).code, 0)
+    assert.match((await cli('voters demote m1')).error, /Only one voter remains/)
+    await untilSaid('status', /an operator demoted .*m1/)
+    assert.equal((await cli('voters demote m2')).code, 0)
     assert.match((await cli('voters demote m0')).error, /must remain a voter/)
   })
 })
