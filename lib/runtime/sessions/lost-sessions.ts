@@ -44,7 +44,7 @@ interface Wait {
   stopTimer?: Timer | undefined
 }
 
-export class Predecessors {
+export class LostSessions {
   readonly #clock: Clock
   readonly #replica: Replica
   readonly #submit: (request: ExpireSessionRequest) => void

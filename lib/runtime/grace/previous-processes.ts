@@ -22,7 +22,7 @@ const rescanMs = 100
 /** The number of consecutive failed scans after which the error is assumed to be permanent and a warning is emitted. */
 const quietRescansMax = 50
 
-export interface PredecessorsContext {
+export interface PreviousProcessesContext {
   readonly options: Pick<MemberOptions, 'clock' | 'liveness' | 'holderFiles'>
   readonly waits: GraceWaits
   /**
@@ -45,8 +45,8 @@ interface TrackedFile {
   isConfirmed: boolean
 }
 
-export class Predecessors {
-  readonly #context: PredecessorsContext
+export class PreviousProcesses {
+  readonly #context: PreviousProcessesContext
   /** The tracked holder files, by file name. */
   readonly #tracked = new Map<string, TrackedFile>()
   /**
@@ -62,7 +62,7 @@ export class Predecessors {
   #failedScans = 0
   #renewalTimer: Timer | undefined
 
-  constructor(context: PredecessorsContext) {
+  constructor(context: PreviousProcessesContext) {
     this.#context = context
   }
 
