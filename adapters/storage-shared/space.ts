@@ -49,6 +49,7 @@ export async function measureDirectory(directory: string): Promise<DirectorySpac
     const usedBytes = sizes.reduce<number>((sum, size = 0) => sum + size, 0)
     // A file that has grown or was deleted in the meantime counts both as used and as free, and a renamed file as neither.
     const isSteady = Math.abs(after - before) <= (before + usedBytes) / 100 && !sizes.includes(undefined)
-    if (isSteady || attempt === attemptsMax) return { freeBytes: Math.max(before, after), usedBytes, isUnsteady: !isSteady }
+    if (isSteady || attempt === attemptsMax)
+      return { freeBytes: Math.max(before, after), usedBytes, isUnsteady: !isSteady }
   }
 }
