@@ -35,7 +35,10 @@ const defaultReserveShare = 0.04
 const reserveBytesMin = 2 ** 20
 /** The heap of a job that is too large to be packed. */
 const heapPerChangeMax = 700
-/** What starting a job adds, apart from the data of its assignment: two znodes, and the job is no longer packed. */
+/**
+ * The amount by which the state grows when a job starts, not counting the data of its assignment. Starting a job
+ * creates two znodes, and turns the job's packed node into an object.
+ */
 const runningJob: StateSize = { heap: 2000, memory: 3000, disk: 512 }
 const diskReserveShare = 0.02
 

@@ -41,7 +41,10 @@ export class Shutdown {
     this.#mayExtend = condition
   }
 
-  /** Returns undefined if there is nothing to wait for. */
+  /**
+   * Tries to take over from a leader that cannot reach the archive, so that this replica can upload the leader's writes
+   * before it stops. Returns undefined if the leader is not failing.
+   */
   takeOver(): Promise<void> | undefined {
     const failover = this.#lease.archive.failover
     if (failover?.isLeaderFailing !== true) return undefined
