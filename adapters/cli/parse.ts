@@ -89,7 +89,8 @@ const accepts = ({ flags = {} }: Form, flag: string): boolean => Object.hasOwn(f
 function unknownSubcommand(forms: readonly Form[], args: readonly string[]): string | undefined {
   const position = forms.find(hasSubcommand)?.args.findIndex((argument) => typeof argument === 'string')
   const typed = position === undefined ? undefined : args[position]
-  if (typed === undefined) return undefined
+  // A number is a parameter, as in `voters 3`.
+  if (typed === undefined || /^\d+$/.test(typed)) return undefined
   const known = forms.flatMap((form) => form.args.filter((argument) => typeof argument === 'string'))
   return `unknown subcommand ${JSON.stringify(typed)}${didYouMean(typed, known)}`
 }

@@ -143,6 +143,12 @@ const table: Readonly<Record<string, Row>> = {
     valid: 'config /shop/flags rollback 0',
     wrongState: ['config /shop/flags rollback 1', 'alreadyApplied', /already at revision 1/],
   },
+  'import SOURCE [PATH] [TARGET]': {
+    // cli/restore.test.ts has the cases that need a backup.
+    unknown: undefined,
+    valid: 'import backup /shop /copy',
+    wrongState: ['import backup', 'usage', /the PATH to restore/],
+  },
   'free PATH': {
     unknown: ['free /locks/ledger', 'notFound', /did you mean "\/shop\/locks\/ledger"/],
     valid: 'free /shop/locks/ledger',
@@ -157,6 +163,21 @@ const table: Readonly<Record<string, Row>> = {
     unknown: undefined,
     valid: 'voters 1',
     wrongState: ['voters 2', 'usage', /odd/],
+  },
+  'voters promote MEMBER': {
+    unknown: ['voters promote orders-2', 'unknownMember', /no member named 'orders-2'/],
+    valid: 'voters promote orders-1',
+    wrongState: ['voters promote', 'usage', /missing MEMBER/],
+  },
+  'voters demote MEMBER': {
+    unknown: ['voters demote orders-2', 'unknownMember', /no member named 'orders-2'/],
+    valid: 'voters demote orders-1',
+    wrongState: ['voters demote orders-1', 'rejected', /must remain a voter/],
+  },
+  'voters remove MEMBER': {
+    unknown: ['voters remove orders-2', 'unknownMember', /known members: orders-1/],
+    valid: 'voters remove orders-1',
+    wrongState: ['voters remove orders-1', 'rejected', /must remain a voter/],
   },
 }
 
