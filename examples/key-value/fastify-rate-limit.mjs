@@ -16,7 +16,8 @@ export function rateLimitStore(coord) {
     }
 
     incr(key, callback, timeWindow, max) {
-      this.count(this.prefix + key, timeWindow, max).then((result) => callback(null, result), callback)
+      // oxlint-disable-next-line promise/no-callback-in-promise -- the plugin's interface takes a callback
+      void this.count(this.prefix + key, timeWindow, max).then((result) => callback(null, result), callback)
     }
 
     child(options) {

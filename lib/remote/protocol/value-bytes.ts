@@ -124,6 +124,7 @@ function writeFields(value: Record<string, unknown>, depth: number): void {
   let layout: Layout | undefined = emptyLayout
   writeHead(major.object, left)
   // In a `for...in` loop, V8 reads the fields without lookups. Inherited fields come last.
+  // oxlint-disable-next-line guard-for-in -- `left` ends the loop before them
   for (const name in value) {
     if (left === 0) return
     left -= 1

@@ -55,7 +55,9 @@ describe('a misconfigured process @slow', () => {
   it('leaves at most one of several members that ran alone serving', async () => {
     await deployment.start(abc, '')
     await deployment.stop(abc)
-    const results = await deployment.until(Promise.allSettled([...'abc'].map((name) => deployment.launch(name, abc))))
+    const results = await deployment.until(
+      Promise.allSettled(['a', 'b', 'c'].map((name) => deployment.launch(name, abc))),
+    )
     const codes = results.flatMap((result) => (result.status === 'rejected' ? result.reason.code : []))
     assert.deepEqual(codes.slice(0, 2), [differs.code, differs.code])
   })

@@ -11,7 +11,7 @@ describe('a partial partition @slow', () => {
     await deployment.advance(3000)
   })
   afterEach(() => deployment[Symbol.asyncDispose]())
-  const canStop = () => deployment.until(Promise.all([...'abc'].map((name) => deployment.coord(name).canStop())))
+  const canStop = () => deployment.until(Promise.all(['a', 'b', 'c'].map((name) => deployment.coord(name).canStop())))
 
   it('is reported, and keeps the only voter that reaches both from stopping', async () => {
     deployment.world.network.block('b', 'c')

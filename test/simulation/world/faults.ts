@@ -495,7 +495,7 @@ export class Faults {
 
   /** Requires that the ensemble serves without the machines that have just stopped, and then starts those again. */
   #demandQuorumWithout(stopped: readonly Machine[], cluster: string): void {
-    this.#later(electionMs, () => this.#demandQuorum(cluster, `without ${stopped.map(({ name }) => name)}`))
+    this.#later(electionMs, () => this.#demandQuorum(cluster, `without ${stopped.map(({ name }) => name).join()}`))
     for (const machine of stopped) this.#later(electionMs + demandMs, () => this.start(machine))
   }
 

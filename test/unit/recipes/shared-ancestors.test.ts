@@ -232,9 +232,9 @@ describe("a whole client's recipeAcl", () => {
     await using coord = await joinEnsemble({ recipeAcl: acl, valueEncoding: 'json' })
     await coord.addAuth('digest', 'payroll:1')
     for (const recipe of ['jobs', 'claim', 'runOnce']) await recipes[recipe]?.(coord, 'first')
-    const stranger = await coord.openSession()
+    const anonymous = await coord.openSession()
     for (const path of ['/jobs/second', '/claims/second', '/once/second'])
-      await assert.rejects(stranger.create(path), { code: 'COORD_NO_AUTH', path })
+      await assert.rejects(anonymous.create(path), { code: 'COORD_NO_AUTH', path })
   })
 
   test('can be added to a service with existing queues', async (payroll) => {

@@ -16,13 +16,13 @@ class SlowStore {
     const delay = (): Promise<void> => new Promise((resolve) => this.#waiting.push(resolve))
     const slow: Files = {
       ...files,
-      syncDirectory: () => delay().then(files.syncDirectory),
+      syncDirectory: () => delay().then(() => files.syncDirectory()),
       async open(name, mode) {
         const file = await files.open(name, mode)
         return {
           ...file,
-          sync: () => delay().then(file.sync),
-          write: mode === 'durable' ? (parts, at) => delay().then(() => file.write(parts, at)) : file.write,
+          sync: () => delay().then(() => file.sync()),
+          write: mode === 'durable' ? (parts, at) => delay().then(() => file.write(parts, at)) : file.write.bind(file),
         }
       },
     }

@@ -44,7 +44,7 @@ export interface Change extends ChangeOptions {
 export const changes: Change[] = []
 
 const on = (machines: string, ...parts: Setup[]): Stage =>
-  Object.fromEntries([...machines].map((machine) => [machine, Object.assign({}, ...parts)]))
+  Object.fromEntries(machines.split('').map((machine) => [machine, Object.assign({}, ...parts)]))
 const peers = (list: string): Setup => ({ listen: true, peers: list })
 const [file, level, share] = [{ store: 'file' }, { store: 'level' }, { store: 'share' }] as const
 const lease = { listen: true, lease: 'a' }

@@ -85,7 +85,7 @@ export class Rollout implements AsyncDisposable {
       await sleep(pauseMs)
       if (!this.#change.separate && (await this.#survey(1000)).holders > 1) this.#hadTwoHolders = true
     }
-    await Promise.all([...this.#running.values()].map(({ joined }) => joined))
+    await Promise.all([...this.#running.values()].map(async ({ joined }) => joined))
     if (Object.values(stage).some(({ listen }) => listen)) await sleep(pauseMs)
   }
 
@@ -101,7 +101,7 @@ export class Rollout implements AsyncDisposable {
   async #classify(): Promise<Outcome> {
     const { healthy = '', from = 0 } = this.#change
     const { nodes, holders } = await this.#survey(20_000)
-    if ([...healthy].some((machine) => !nodes.get(machine)?.includes(`data-${from}-${machine}`))) return 'harms'
+    if (healthy.split('').some((machine) => !nodes.get(machine)?.includes(`data-${from}-${machine}`))) return 'harms'
     if (holders <= 1 && this.errors.some((error) => !error.includes('COORD_TIMEOUT'))) return 'fails'
     const isMissing = [...nodes.values()].some((names) => this.#written.some((name) => !names.includes(name)))
     if (isMissing || this.#hadTwoHolders || holders > 1)
@@ -119,10 +119,10 @@ export class Rollout implements AsyncDisposable {
       return lock
     }
     const locks = await Promise.all(
-      [...this.#running].map(([machine, { coord }]) => coord && within(timeoutMs, request(machine, coord))),
+      [...this.#running].map(async ([machine, { coord }]) => coord && within(timeoutMs, request(machine, coord))),
     )
     const holders = locks.filter((lock) => lock?.held).length
-    await Promise.all(locks.map((lock) => lock && within(timeoutMs, lock.release())))
+    await Promise.all(locks.map(async (lock) => lock && within(timeoutMs, lock.release())))
     return { holders, nodes }
   }
 
@@ -173,7 +173,7 @@ export class Rollout implements AsyncDisposable {
   }
 
   #urlsOf(machines: string): string[] {
-    return [...machines].map((machine) => `ws://127.0.0.1:${this.#ports[Number(machine)]}`)
+    return machines.split('').map((machine) => `ws://127.0.0.1:${this.#ports[Number(machine)]}`)
   }
 
   async #stop(machine: string): Promise<void> {

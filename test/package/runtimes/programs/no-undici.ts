@@ -12,5 +12,6 @@ assert.equal(isLoaded(), false)
 await server.close()
 await coord.close()
 // Show that the check can detect undici.
-assert.ok(new Headers() && isLoaded())
+void new Headers()
+assert.ok(isLoaded())
 console.log('ok')
