@@ -97,6 +97,7 @@ const certain: Readonly<Record<string, Ask>> = {
   'Held.held': (_, { lock }) => lock.held,
   'MultiLock.held': (_, { locks }) => locks.held,
   'Operator.mayStop': async (a) => (await new Operator(a).mayStop()).mayStop,
+  'Operator.mayStopAll': async (a) => (await new Operator(a).mayStopAll({ members: ['a'] })).mayStop,
   'Schedule.isLeader': (_, { schedule }) => schedule.isLeader,
   'Worker.isMaster': (_, { worker }) => worker.isMaster,
 }
