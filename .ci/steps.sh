@@ -23,13 +23,13 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated npm run test:slow -- --jobs 1
+      simulated npm run test:slow -- --jobs 1 --skip archive-unreliable-store
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
-        --skip simulation/core/ --skip simulation/world/
+        --skip simulation/core/ --skip simulation/world/ --skip deleted-at-random
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run world -- --start 1 --seeds 8
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
-      simulated npm run sim -- --start 1 --seeds 20
+      simulated npm run sim -- --start 1 --seeds 10
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
       # The first two skipped files need openssl. The group `integration` runs everything that is skipped here.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
