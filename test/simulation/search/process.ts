@@ -219,8 +219,7 @@ export class Processes {
       [state.lastZxid, state.clockMs, digest],
       streamText(zab),
       [...awaited.values()].map((purpose) => purposeText(purpose, role, log.fence)),
-      // The reason for looking does not affect behaviour.
-      role.name === 'looking' ? role.settleAt : role,
+      role,
     ])
   }
 }
