@@ -36,7 +36,7 @@ async function answer(routes: Routes | undefined, request: IncomingMessage): Pro
     // There is no quorum, or the outcome is unknown. The client may retry at any process.
     if (error instanceof CoordError) return [503, { error: error.message, code: error.code }]
     console.error(error)
-    return [500, { error: 'an error of ours' }]
+    return [500, { error: 'internal server error' }]
   }
 }
 
@@ -46,6 +46,6 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
   try {
     return text === '' ? undefined : JSON.parse(text)
   } catch {
-    throw new BadRequest('the body is no JSON')
+    throw new BadRequest('the body is not valid JSON')
   }
 }

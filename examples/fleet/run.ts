@@ -18,7 +18,7 @@ process.once('SIGINT', () => interrupt('SIGINT', 130))
 process.once('SIGTERM', () => interrupt('SIGTERM', 143))
 
 const fleet = await Fleet.create(['orders-1', 'orders-2', 'orders-3'])
-fleet.onUnexpectedEnd = ({ name }, how) => interruption.abort(new Error(`${name} ended by itself: ${how}`))
+fleet.onUnexpectedEnd = ({ name }, how) => interruption.abort(new Error(`${name} exited unexpectedly: ${how}`))
 const urls = fleet.processes.map(({ url }) => url)
 
 try {
@@ -39,17 +39,15 @@ function interrupt(name: string, exitCode: number): void {
 
 async function stop(): Promise<void> {
   const unclean = await fleet.stop()
-  if (unclean.length > 0) throw new Error(`did not end well when told to: ${unclean.join(', ')}`)
-  timeline.add('stop', 'SIGTERM: all three have closed and are gone')
-  console.log(
-    '\nAll of this was observed from outside. `npx tsx examples/fleet/run.ts --keep` leaves the fleet running for you to try.',
-  )
+  if (unclean.length > 0) throw new Error(`these processes did not exit cleanly on SIGTERM: ${unclean.join(', ')}`)
+  timeline.add('stop', 'all three processes exited cleanly on SIGTERM')
+  console.log('\nAll checks passed. To keep the fleet running, use `npx tsx examples/fleet/run.ts --keep`.')
 }
 
 /** Supervises the fleet until Ctrl+C, restarting any process that exits. */
 async function keepRunning(): Promise<void> {
   fleet.onUnexpectedEnd = (ended, how) => {
-    timeline.add('end', `${ended.name} ended (${how}); it is started again in 5 s`)
+    timeline.add('exit', `${ended.name} exited (${how}), and will restart in 5 s`)
     if (ended.output !== '') console.error(ended.output)
     void delay(5_000, undefined, { signal }).then(
       () => {
@@ -63,11 +61,11 @@ async function keepRunning(): Promise<void> {
   for (const { name, url, pid } of fleet.processes) console.log(`  ${name}  ${url}/status  process ${pid}`)
   const [one, two, three] = urls
   console.log(`
-Try, in another terminal:
+Try these commands in another terminal:
 
   curl ${one}/status
   curl -d '{"id":"mine-1","items":3}' ${two}/orders
-  curl -d '{"id":"mine-1","items":3}' ${three}/orders        # the same order: counted before
+  curl -d '{"id":"mine-1","items":3}' ${three}/orders        # a duplicate, which is not counted again
   curl -X PUT -d '{"itemsMax":2}' ${one}/config
   kill -9 ${fleet.processes[0]?.pid}; sleep 3; curl ${two}/status
 `)

@@ -52,7 +52,7 @@ await createMissing('/orders', 0)
 const orders = new Orders(coord, '/orders')
 // Shared by all processes and read from memory. An invalid value is ignored.
 const config = await coord.cache('/config', { parse: parseConfig, default: { itemsMax: 5 } })
-config.on('invalid', (error) => console.error('/config is not valid, the last value stays:', error))
+config.on('invalid', (error) => console.error('/config is invalid, so the previous value is kept:', error))
 // The registration lasts as long as the session, and is recreated in each new session.
 await coord.services.register('orders', { url, meta: { name } })
 const services = await coord.services.watch('orders')
@@ -103,7 +103,7 @@ async function putConfig(body: unknown): Promise<Answer> {
 async function postOrder(body: unknown): Promise<Answer> {
   const order = parseOrder(body)
   const { itemsMax } = config.value
-  if (order.items > itemsMax) return [422, { error: `at most ${itemsMax} items in one order` }]
+  if (order.items > itemsMax) return [422, { error: `an order can have at most ${itemsMax} items` }]
   const isNew = await orders.count(order)
   return [isNew ? 201 : 200, { id: order.id, countedBefore: !isNew }]
 }
@@ -132,14 +132,14 @@ async function getStatus(): Promise<Answer> {
 function parseOrder(body: unknown): Order {
   const { id, items } = (body ?? {}) as Partial<Order>
   if (typeof id !== 'string' || !/^[\w-]{1,64}$/.test(id))
-    throw new BadRequest('an order has an id of letters and digits')
-  if (!Number.isInteger(items) || Number(items) < 1) throw new BadRequest('an order has a whole number of items')
+    throw new BadRequest('id must consist of 1 to 64 letters, digits, hyphens or underscores')
+  if (!Number.isInteger(items) || Number(items) < 1) throw new BadRequest('items must be a positive integer')
   return { id, items: Number(items) }
 }
 
 function parseConfig(data: unknown): Config {
   const { itemsMax } = (data ?? {}) as Partial<Config>
-  if (!Number.isInteger(itemsMax) || Number(itemsMax) < 1) throw new BadRequest('itemsMax is a whole number above 0')
+  if (!Number.isInteger(itemsMax) || Number(itemsMax) < 1) throw new BadRequest('itemsMax must be a positive integer')
   return { itemsMax: Number(itemsMax) }
 }
 

@@ -74,27 +74,27 @@ try {
     return all.reduce((sum, { data }) => sum + (data?.lines ?? 0), 0)
   }
 
-  const three = await seen('two sources for each', shares, (all) => hasShares(all, 3, 2))
+  const three = await seen('two sources per collector', shares, (all) => hasShares(all, 3, 2))
   say('assign', sharesText(three))
   const before = await seen('lines', lines, (count) => count > 100)
-  say('collect', `${before} lines, while they are being written`)
+  say('collect', `${before} lines collected so far, while the files keep growing`)
 
   const killed = [...three.keys()][0] as string
   collectors.get(killed)?.kill('SIGKILL')
   const killedAt = performance.now()
-  const two = await seen('three sources for each', shares, (all) => hasShares(all, 2, 3) && !all.has(killed))
-  say('kill', `SIGKILL to ${killed}; ${((performance.now() - killedAt) / 1000).toFixed(1)} s later ${sharesText(two)}`)
+  const two = await seen('three sources per collector', shares, (all) => hasShares(all, 2, 3) && !all.has(killed))
+  say('kill', `killed ${killed}; ${((performance.now() - killedAt) / 1000).toFixed(1)} s later ${sharesText(two)}`)
 
   start(killed, ports[[...collectors.keys()].indexOf(killed)] as number)
   say(
     'join',
-    `${killed} is back: ${sharesText(await seen('two sources for each', shares, (all) => hasShares(all, 3, 2)))}`,
+    `${killed} rejoined: ${sharesText(await seen('two sources per collector', shares, (all) => hasShares(all, 3, 2)))}`,
   )
 
   clearInterval(writing)
   const total = await seen('every line', lines, (count) => count >= written.lines)
-  if (total !== written.lines) throw new Error(`${total} lines were collected of ${written.lines}`)
-  say('verify', `${written.lines} lines were written and ${total} collected: none lost, none twice`)
+  if (total !== written.lines) throw new Error(`${written.lines} lines were written, but ${total} were collected`)
+  say('verify', `${written.lines} lines were written and ${total} collected, each exactly once`)
 } finally {
   clearInterval(writing)
   for (const child of collectors.values()) child.kill('SIGTERM')
@@ -103,7 +103,7 @@ try {
   }
   rmSync(folder, { recursive: true, force: true })
 }
-say('stop', 'all collectors have ended')
+say('stop', 'all collectors have exited')
 
 function start(name: string, port: number): void {
   const file = fileURLToPath(new URL('collector.ts', import.meta.url))
@@ -122,7 +122,7 @@ async function seen<T>(what: string, look: () => Promise<T>, isWanted: (value: T
   for (;;) {
     const value = await look()
     if (isWanted(value)) return value
-    if (performance.now() > limit) throw new Error(`not seen within two minutes: ${what}`)
+    if (performance.now() > limit) throw new Error(`timed out after two minutes waiting for ${what}`)
     await delay(50)
   }
 }

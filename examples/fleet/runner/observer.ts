@@ -38,7 +38,7 @@ export class Observer {
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       signal: this.#signal,
     })
-    if (!ok) throw new Error(`${method} ${path} at ${process.name} answers ${status}: ${text.trim()}`)
+    if (!ok) throw new Error(`${method} ${path} at ${process.name} returned ${status}: ${text.trim()}`)
     return JSON.parse(text) as T
   }
 
@@ -70,6 +70,6 @@ export class Observer {
       }
       await delay(20, undefined, { signal: this.#signal }).catch(() => this.#signal.throwIfAborted())
     }
-    throw new Error(`not seen within ${deadlineMs / 1000} s: ${what}. The last look: ${String(last)}`)
+    throw new Error(`timed out after ${deadlineMs / 1000} s waiting for ${what}. Last result: ${String(last)}`)
   }
 }

@@ -30,16 +30,16 @@ export class Tour {
 
   async #start(): Promise<void> {
     this.#fleet.start()
-    this.#timeline.add('start', `${this.#fleet.names.join(', ')}: three processes, and nothing else`)
+    this.#timeline.add('start', `started three processes: ${this.#fleet.names.join(', ')}`)
     await this.#seen('an ensemble of three', this.#fleet.processes, (seen) =>
       seen.every(({ members }) => sameNames(members, this.#fleet.names)),
     )
-    this.#timeline.add('found', 'they found each other: one ensemble of three members')
+    this.#timeline.add('join', 'the processes formed an ensemble of three members')
   }
 
   async #elect(): Promise<void> {
     const [seen] = await this.#seen('one leader', this.#fleet.processes, agreeOnLeader)
-    this.#timeline.add('elect', `${seen?.leader?.name} leads, as all three agree: it alone runs the singleton job`)
+    this.#timeline.add('elect', `${seen?.leader?.name} was elected leader, and runs the singleton job`)
   }
 
   async #discover(): Promise<void> {
@@ -54,7 +54,7 @@ export class Tour {
     )
     this.#timeline.add(
       'discover',
-      `each of them knows where all are: ${seen?.services.map(({ url }) => url).join(' ')}`,
+      `every process discovered all addresses: ${seen?.services.map(({ url }) => url).join(' ')}`,
     )
   }
 
@@ -63,13 +63,13 @@ export class Tour {
     const ids = await Promise.all(Array.from({ length: 30 }, () => this.#customers.order()))
     const [id = ''] = ids
     const repeated = await this.#observer.until(
-      'an answer to a repeated order',
+      'a response to a repeated order',
       () => this.#customers.post(processes[1]?.url ?? '', id, 1),
       (status) => status !== 503,
     )
     assert.equal(repeated, 200, 'a repeated order was counted again')
     const counter = await this.#verifyCount(processes)
-    this.#timeline.add('order', `30 orders to all three at once, one of them sent twice: ${counter} are counted`)
+    this.#timeline.add('order', `sent 30 orders and one duplicate to the three processes; ${counter} were counted`)
   }
 
   async #configure(): Promise<void> {
@@ -81,10 +81,10 @@ export class Tour {
     await this.#observer.send(processes[1] as FleetProcess, 'PUT', '/config', { itemsMax: 10 })
     await this.#seen('the new configuration', processes, (all) => all.every(({ config }) => config.itemsMax === 10))
     const ms = Math.round((this.#timeline.now - before) * 1000)
-    assert.ok(!(await orderEverywhere()).includes(undefined), 'an order of 8 items was refused')
+    assert.ok(!(await orderEverywhere()).includes(undefined), 'an order of 8 items was rejected')
     this.#timeline.add(
       'configure',
-      `itemsMax 5 → 10, told to ${processes[1]?.name}: all three follow within ${ms} ms, none restarted`,
+      `set itemsMax from 5 to 10 on ${processes[1]?.name}; all three applied it within ${ms} ms, without a restart`,
     )
   }
 
@@ -96,7 +96,7 @@ export class Tour {
     const survivors = this.#fleet.processes.filter((process) => process !== killed)
     await killed.kill()
     const killedAt = this.#timeline.now
-    this.#timeline.add('kill', `SIGKILL to ${killed.name}, the leader, while customers go on ordering`)
+    this.#timeline.add('kill', `killed the leader, ${killed.name}, with SIGKILL while orders kept arriving`)
 
     const [after] = await this.#seen(
       'another leader',
@@ -106,8 +106,8 @@ export class Tour {
     const seconds = (this.#timeline.now - killedAt).toFixed(1)
     this.#timeline.add(
       'fail over',
-      `${after?.leader?.name} leads ${seconds} s later (a second after the others have proof that the process is dead);`,
-      `its fencing token is greater, the job goes on from beat ${before.lastBeat?.beat}, and ${killed.name} is deregistered`,
+      `${after?.leader?.name} took over after ${seconds} s, which includes a delay of 1 s after the crash was confirmed;`,
+      `its fencing token is greater, the job resumed from beat ${before.lastBeat?.beat}, and ${killed.name} was deregistered`,
     )
 
     await stopOrdering()
@@ -115,8 +115,8 @@ export class Tour {
     const { unanswered, countedUnanswered } = this.#customers
     this.#timeline.add(
       'verify',
-      `${counter} orders were acknowledged and ${counter} are counted: none lost, none twice`,
-      `(${unanswered} requests got no answer and were repeated elsewhere; ${countedUnanswered} of them had been counted)`,
+      `${counter} orders were acknowledged and ${counter} were counted, each exactly once`,
+      `(${unanswered} requests got no response and were retried on another process; ${countedUnanswered} of them had already been counted)`,
     )
     return killed
   }
@@ -124,7 +124,7 @@ export class Tour {
   async #restart(killed: FleetProcess): Promise<void> {
     const { processes, names } = this.#fleet
     killed.start()
-    await this.#seen(`${killed.name} again`, processes, (all) =>
+    await this.#seen(`${killed.name} to rejoin`, processes, (all) =>
       all.every(
         ({ role, members, services, config }) =>
           ['leader', 'follower'].includes(role) &&
@@ -140,7 +140,7 @@ export class Tour {
     const counter = await this.#verifyCount(processes)
     this.#timeline.add(
       'restart',
-      `${killed.name} is back with an empty memory, has all orders again, and counts number ${counter}`,
+      `${killed.name} restarted without data, received all orders from the others, and counted order ${counter}`,
     )
   }
 
@@ -157,7 +157,7 @@ export class Tour {
         () => this.#observer.get<{ counter: number; ids: string[] }>(process, '/orders'),
         () => true,
       )
-      assert.deepEqual(ids, acknowledged, `${process.name} has other orders than those acknowledged`)
+      assert.deepEqual(ids, acknowledged, `the orders of ${process.name} differ from the acknowledged orders`)
       assert.equal(counter, ids.length, `the counter of ${process.name} is not the number of its orders`)
     }
     return acknowledged.length

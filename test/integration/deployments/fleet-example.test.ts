@@ -15,11 +15,11 @@ describe('examples/fleet', () => {
     )
     assert.deepEqual(
       steps,
-      ['start', 'found', 'elect', 'discover', 'order', 'configure', 'kill', 'fail over', 'verify', 'restart', 'stop'],
+      ['start', 'join', 'elect', 'discover', 'order', 'configure', 'kill', 'fail over', 'verify', 'restart', 'stop'],
       output(),
     )
-    assert.match(output(), /verify +(?<counted>\d+) orders were acknowledged and \k<counted> are counted/)
-    assert.match(output(), /All of this was observed from outside/)
+    assert.match(output(), /verify +(?<counted>\d+) orders were acknowledged and \k<counted> were counted/)
+    assert.match(output(), /All checks passed/)
   })
 
   for (const [signal, expected] of [
