@@ -106,6 +106,10 @@ class LevelStore implements Store {
     await this.#compaction
     if (isAgain) await this.#db.close()
     await this.#openDatabase()
+    // The previous process may have ended during a compaction, which LevelDB now repeats. Finish it before reading,
+    // because an open iterator keeps LevelDB from deleting the compaction's input.
+    if (!isAgain) this.#startCompaction()
+    await this.#compaction
     const { state, ledger } = await recover(this.#db)
     if (this.#directory !== undefined) await this.#identify(ledger)
     this.#ledger = ledger
@@ -154,8 +158,6 @@ class LevelStore implements Store {
   }
 
   async reclaimSpace(): Promise<void> {
-    // The previous process may have ended before its compaction.
-    if (this.#compaction === undefined) this.#startCompaction()
     await this.#compaction
   }
 

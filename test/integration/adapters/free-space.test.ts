@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { renameSync, writeFileSync } from 'node:fs'
 import promises from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import { freeBytesOf, measureDirectory } from '../../../adapters/storage-shared/space.ts'
@@ -39,13 +40,28 @@ describe('the free space of a volume', () => {
     assert.equal((await measureDirectory(folder.path))?.usedBytes, 1000)
   })
 
+  it('makes LevelDB finish compacting before recovery opens an iterator, which would keep obsolete files', async () => {
+    using _free = reportFree(() => 1)
+    const db = new ClassicLevel(folder.path)
+    const events: string[] = []
+    using _compaction = replaced(db, 'compactRange', () => () => sleep(20).then(() => events.push('compacted')))
+    using _iterator = replaced(db, 'iterator', (original) => (options) => {
+      events.push('iterator')
+      return original.call(db, options)
+    })
+    const storage = levelStorage(db)
+    await storage.open()
+    await storage.close()
+    assert.deepEqual(events.slice(0, 2), ['compacted', 'iterator'])
+  })
+
   it('makes LevelDB compact after a checkpoint, without blocking writes', async () => {
     using _free = reportFree(() => 1000)
     const db = new ClassicLevel(folder.path)
-    let finish: (() => void) | undefined
-    using _compaction = replaced(db, 'compactRange', () => () => new Promise<void>((resolve) => (finish = resolve)))
     const storage = levelStorage(db)
     await storage.open()
+    let finish: (() => void) | undefined
+    using _compaction = replaced(db, 'compactRange', () => () => new Promise<void>((resolve) => (finish = resolve)))
     let isWritten = false
     void storage
       .commit({ stage: { zxid: 1n, from: 0, chunks: [randomBytes(1000)] }, checkpoint: { zxid: 1n, chunks: 1 } })
