@@ -155,9 +155,22 @@ export async function failAtEach(every: number, inAllWays: boolean): Promise<voi
 
 /** Fills the disk at every n-th operation of the script. */
 export async function fillAtEach(every: number): Promise<void> {
-  const operations = await countOperations()
-  // Skip the operations after the last commit's write (preallocation and `close`), whose failure is tolerated.
-  for (let index = 3; index < operations - 11; index += every) await expectSoundAfterFullDisk(index)
+  // The later operations belong to preallocation and `close`, whose failure is tolerated.
+  const last = await findLastCommitWrite()
+  for (let index = 3; index <= last; index += every) await expectSoundAfterFullDisk(index)
+}
+
+async function findLastCommitWrite(): Promise<number> {
+  const disk = new VirtualFileDisk()
+  const run = begin(disk)
+  let last = 0
+  disk.onOperation = (operation, index) => {
+    if (run.at !== 'close' && operation.startsWith('write journal-')) last = index
+    return undefined
+  }
+  await run.done
+  assert.ok(last > 0)
+  return last
 }
 
 /** Injects a second crash at every n-th operation of the recovery from the first crash. */
