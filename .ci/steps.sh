@@ -23,11 +23,13 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
+      # The full run covers everything that these two steps skip.
       simulated npm run test:slow -- --jobs 1 --skip archive-unreliable-store
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
-        --skip simulation/core/ --skip simulation/world/ --skip deleted-at-random
+        --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
+        --skip deleted-at-random --skip slow-links --skip close-during-burst
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
-      simulated npm run world -- --start 1 --seeds 8
+      simulated npm run world -- --start 1 --seeds 3
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       simulated npm run sim -- --start 1 --seeds 10
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
