@@ -69,7 +69,7 @@ steps_of() {
       for part in ${1#*-} $((${1#*-} + 2)); do simulated env "PART=$part/4" npm run mutants -- --replay; done
       ;;
     test-mutants)
-      # A mutant must be killed by the seeds that the gate runs.
+      # A mutant must be killed by the default seeds.
       for part in 1 2; do simulated env -u START "PART=$part/2" npm run test:simulation -- mutants/; done
       ;;
     modes)
