@@ -107,7 +107,7 @@ export class WorldClient {
     if (before === undefined) return
     const timeoutMs = this.#plan.sessionTimeoutMs ?? undefined
     if (operation.do === 'reopen') {
-      void this.#recorder.perform(() => before.close())
+      void this.#recorder.perform(() => before.close({ timeoutMs: this.#plan.closeTimeoutMs }))
       this.#session = undefined
       return
     }

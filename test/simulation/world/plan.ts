@@ -137,6 +137,8 @@ export interface ClientPlan {
   readonly sessionTimeoutMs: number | null
   /** The minimum length of written values. By default they are not padded. */
   readonly valueBytes?: number
+  /** The time limit for closing the session in a `reopen` operation. */
+  readonly closeTimeoutMs?: number
   readonly operations: readonly Operation[]
 }
 

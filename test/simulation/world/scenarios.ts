@@ -131,6 +131,8 @@ const bursts: Scenario = (seed) => {
   const others = planOf(seed).clients.map((client) => ({
     machine: client.machine % machines,
     sessionTimeoutMs: client.sessionTimeoutMs === null ? null : 10_000,
+    // By default, close() abandons a session whose earlier calls wait behind a burst for a session timeout.
+    closeTimeoutMs: 120_000,
     // A takeover fails the calls of the previous owner.
     operations: client.operations.filter((operation) => operation.do !== 'move'),
   }))
