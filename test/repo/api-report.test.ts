@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.5.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.5.0.txt')).digest('hex')
-    assert.equal(digest, 'e2079a2c0b13e2bcef4f875d625682a63cd4c3cfba98833c78712bbe7468b3d2')
+  it('uses a release 0.6.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.6.0.txt')).digest('hex')
+    assert.equal(digest, 'f3734e4a8ccdc78c44e182de88af4b6772cdb57e648a55fa185fc38de4fbbd03')
   })
 })

@@ -6,7 +6,6 @@ import type { Configuration, MemberId, MemberRecord } from './configuration.ts'
 import type { MessageOf } from './message.ts'
 import { isQuorum } from './quorum.ts'
 import type { Role } from './roles.ts'
-import { exchangesPlaces } from './rolling-upgrade.ts'
 import type { Link, Zab } from './zab.ts'
 
 export function announceMissingVoters(zab: Zab): void {
@@ -17,7 +16,7 @@ export function announceMissingVoters(zab: Zab): void {
   for (const link of zab.ensembleLinks()) {
     const announced = link.announcedMissingVoters ?? ''
     const isWanted = isVoter || announced !== '' || (role.name === 'following' && role.leader.id === link.peer.id)
-    if (announced === report || !isWanted || !exchangesPlaces(link)) continue
+    if (announced === report || !isWanted) continue
     link.announcedMissingVoters = report
     zab.send(link.peer.id, { type: 'missingVoters', ids })
   }
@@ -38,9 +37,7 @@ export function missingLinksOf(zab: Zab): readonly (readonly [string, string])[]
   const voters = votersOf(zab)
   const witnesses = zab
     .ensembleLinks()
-    .filter(
-      (link) => zab.configurations.isVoter(link.peer.id) && exchangesPlaces(link) && link.notification?.epoch !== 0,
-    )
+    .filter((link) => zab.configurations.isVoter(link.peer.id) && link.notification?.epoch !== 0)
   const running = voters.filter(({ id }) => reaches(zab, id) || witnesses.some(({ peer }) => !lacks(zab, peer.id, id)))
   return running.flatMap((one, index) =>
     running

@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { lastRelease } from '../../released/build.ts'
 import { built } from '../../support/bundle.ts'
 import { stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -96,11 +95,12 @@ describe('an ensemble on three machines, under load', () => {
     await assertNoWriteIsLost()
   })
 
-  it('spreads the voters after a rolling upgrade, without losing a session', async () => {
+  it('spreads the voters after an upgrade from 0.5.0, without losing a session', async () => {
     const five = seven.slice(0, 5)
-    await restart(five, lastRelease)
+    await restart(five, '0.5.0')
     await untilReported('one machine has three of five voters', ({ voters }) => voters === 5)
-    for (const name of five) await restart([name])
+    await Promise.all(five.map((name) => stop(running.get(name))))
+    await restart(five)
     await untilSpread(3)
     await untilWriting(five)
     assert.equal(new Set(reports.map(({ session }) => session)).size, new Set(reports.map(({ pid }) => pid)).size)

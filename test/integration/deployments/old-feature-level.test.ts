@@ -48,4 +48,21 @@ describe('two of three voters on the stores of release 0.4.0', () => {
     const other = await coord.openSession()
     await assert.rejects(other.delete(await other.create('/locks/node')), { code: 'COORD_NO_AUTH' })
   })
+
+  it("log no mark of a recipe's parent, and will keep the values of its parents", async () => {
+    await coord.addAuth('digest', 'payroll:1')
+    for (const path of ['/outer/inner', '/outer']) await coord.lock(path, { acl })
+    const operation = {
+      type: 'create',
+      path: '/marked',
+      data: undefined,
+      mode: 'container',
+      isRecipeParent: true,
+    } as const
+    const result = await coord.session.perform({ kind: 'write', operation }, (reply) => reply, undefined)
+    assert.equal(result.type === 'error' && result.code, 'COORD_UNIMPLEMENTED')
+    await coord.lock('/account')
+    await coord.setData('/account', 1)
+    assert.equal((await coord.getMode('/account')).mode, 'persistent')
+  })
 })

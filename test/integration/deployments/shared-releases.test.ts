@@ -17,13 +17,13 @@ describe('joinEnsemble with the share option', () => {
     options = { share: folder.at('coord'), valueEncoding: 'json' }
   })
 
-  for (const release of ['0.2.0-alpha.2', '0.2.0', '0.3.0', '0.4.0'])
+  for (const release of ['0.2.0-alpha.2', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])
     it(`fails if a ${release} process hosts the shared member, without disrupting that process`, async () => {
       await using host = await (await released(release)).joinEnsemble(options)
       const lock = await host.lock('/locks/kept')
       await assert.rejects(joinEnsemble(options), {
         code: 'COORD_PROTOCOL',
-        message: /incompatible releases: .*older than 0\.5\.0.*stop all processes first/,
+        message: /incompatible releases: .*older than 0\.6\.0.*stop all processes first/,
       })
       await host.create('/written', 1)
       assert.ok(lock.held)
