@@ -12,7 +12,7 @@
  */
 import { otherEnsembleRemedy, otherEnsembleText } from '../../base/ensemble-text.ts'
 import type { Peer } from '../../core/peer.ts'
-import { otherEnsemblesOf, proposesFounders } from '../../core/zab/other-ensembles.ts'
+import { otherEnsemblesOf, proposesFounders } from '../../core/zab/membership/other-ensembles.ts'
 import type { Link, Zab } from '../../core/zab/zab.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { PeerLinks } from './peer-links.ts'

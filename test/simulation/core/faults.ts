@@ -7,7 +7,7 @@
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { Configuration, MemberId } from '../../../lib/core/zab/configuration.ts'
 import { type Credentials, compareCredentials } from '../../../lib/core/zab/credentials.ts'
-import type { MembershipOutcome, MembershipRequest } from '../../../lib/core/zab/membership-request.ts'
+import type { MembershipOutcome, MembershipRequest } from '../../../lib/core/zab/membership/membership-request.ts'
 import { configurationsIn, foundingConfiguration } from './configurations.ts'
 import type { CoreWorld } from './core-world.ts'
 import { isTrueQuorum } from './invariants/quorum.ts'

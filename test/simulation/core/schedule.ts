@@ -3,7 +3,7 @@
  * or loaded from the file of a shrunk failure. All times are in virtual milliseconds, and the same schedule always
  * produces the same run.
  */
-import type { MembershipRequest } from '../../../lib/core/zab/membership-request.ts'
+import type { MembershipRequest } from '../../../lib/core/zab/membership/membership-request.ts'
 import { defaultOptions, type WorldOptions } from './core-world.ts'
 import type { FaultEvent, Target } from './faults.ts'
 import { anyOperation } from './operations.ts'

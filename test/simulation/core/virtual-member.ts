@@ -8,7 +8,7 @@ import { Peer, type PeerOptions, type PeerStart } from '../../../lib/core/peer.t
 import type { ApplyListener } from '../../../lib/core/state/tree-machine.ts'
 import type { TreeRequest } from '../../../lib/core/tree/operation.ts'
 import { type MemberId, type MemberRecord, memberIdFrom } from '../../../lib/core/zab/configuration.ts'
-import type { MembershipOutcome, MembershipRequest } from '../../../lib/core/zab/membership-request.ts'
+import type { MembershipOutcome, MembershipRequest } from '../../../lib/core/zab/membership/membership-request.ts'
 import type { Message } from '../../../lib/core/zab/message.ts'
 import type { PersistChange } from '../../../lib/core/zab/output.ts'
 import { Disk, type DiskJob, jobOf } from './disk.ts'

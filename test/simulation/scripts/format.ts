@@ -6,7 +6,7 @@ import type { TreeRequest } from '../../../lib/core/tree/operation.ts'
 import type { Batch, LogRequest, RequestChunk } from '../../../lib/core/zab/batch.ts'
 import type { MemberId } from '../../../lib/core/zab/configuration.ts'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
-import type { MembershipRequest } from '../../../lib/core/zab/membership-request.ts'
+import type { MembershipRequest } from '../../../lib/core/zab/membership/membership-request.ts'
 import type { Message, ReplicaReport } from '../../../lib/core/zab/message.ts'
 import type { PersistChange } from '../../../lib/core/zab/output.ts'
 

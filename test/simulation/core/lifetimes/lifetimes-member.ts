@@ -4,7 +4,7 @@
  */
 import type { Output } from '../../../../lib/core/output.ts'
 import type { Peer } from '../../../../lib/core/peer.ts'
-import { contactsOf } from '../../../../lib/core/zab/contacts.ts'
+import { contactsOf } from '../../../../lib/core/zab/membership/contacts.ts'
 import { isEstablished } from '../../../../lib/core/zab/roles.ts'
 import type { BootstrapSnapshot } from '../../../../lib/core/zab/state-machine.ts'
 import { VirtualMember, type VirtualSpec } from '../virtual-member.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { featureLevel } from '../../../../lib/core/zab/features.ts'
-import type { MembershipOutcome } from '../../../../lib/core/zab/membership-request.ts'
+import type { MembershipOutcome } from '../../../../lib/core/zab/membership/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
 import { specsOf } from '../specs.ts'

@@ -1,7 +1,7 @@
 /** Scenarios in which a member's store hangs. */
 
 import assert from 'node:assert/strict'
-import type { MembershipOutcome } from '../../../../lib/core/zab/membership-request.ts'
+import type { MembershipOutcome } from '../../../../lib/core/zab/membership/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
 import { durable, epochIn, isolate, restart, serving, submitAt, writeAt } from '../stage.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { progressMembership } from '../../../../lib/core/zab/membership.ts'
+import { progressMembership } from '../../../../lib/core/zab/membership/membership.ts'
 import { isEstablished } from '../../../../lib/core/zab/roles.ts'
 import { durable, serving } from '../../../simulation/core/stage.ts'
 

@@ -7,11 +7,11 @@
  * include a founder. Each surviving member then ends its sessions and notifies the founders. The founders wait for
  * these notifications before they bootstrap a new ensemble (runtime/grace/grace-period.ts).
  */
-import { areSameFounders, type MemberId } from './configuration.ts'
-import type { MessageOf } from './message.ts'
-import { isQuorum } from './quorum.ts'
-import { isServing } from './roles.ts'
-import type { Zab } from './zab.ts'
+import { areSameFounders, type MemberId } from '../configuration.ts'
+import type { MessageOf } from '../message.ts'
+import { isQuorum } from '../quorum.ts'
+import { isServing } from '../roles.ts'
+import type { Zab } from '../zab.ts'
 
 /** Whether the quorum is permanently lost, as observed by this member or reported by a peer. */
 export function isMajorityLost(zab: Zab): boolean {

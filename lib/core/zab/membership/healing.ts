@@ -6,7 +6,7 @@
  * Each step is an ordinary configuration change, so a voter that is wrongly taken for dead costs no safety. That voter
  * becomes an observer, and can be promoted again.
  */
-import { type Configuration, type MemberId, type MemberRecord, membersOf } from './configuration.ts'
+import { type Configuration, type MemberId, type MemberRecord, membersOf } from '../configuration.ts'
 import { type Attendance, candidatesOf, oddUpTo, withVoters } from './seats.ts'
 
 /** The leader's view of the members, with the distinctions that healing needs. */

@@ -20,22 +20,22 @@
  * synchronize and are then promoted to voters. This ensures that every quorum has the restored data.
  */
 
-import { assert } from '../../base/errors.ts'
-import { epochAt, epochMax, epochOf, epochOriginMs, zxidZero } from '../../base/zxid.ts'
-import { areSameFounders, defaultSeats, type MemberId, type MemberRecord } from './configuration.ts'
-import { ConfigurationHistory } from './configuration-history.ts'
-import { isElectable } from './election.ts'
-import { type Epochs, foundedConfigurations, type MembershipState } from './membership-state.ts'
-import type { MessageOf, Preparation } from './message.ts'
+import { assert } from '../../../base/errors.ts'
+import { epochAt, epochMax, epochOf, epochOriginMs, zxidZero } from '../../../base/zxid.ts'
+import { areSameFounders, defaultSeats, type MemberId, type MemberRecord } from '../configuration.ts'
+import { ConfigurationHistory } from '../configuration-history.ts'
+import { isElectable } from '../election.ts'
+import { type Epochs, foundedConfigurations, type MembershipState } from '../membership-state.ts'
+import type { MessageOf, Preparation } from '../message.ts'
+import type { PersistPurpose } from '../output.ts'
+import { becomeLooking, becomeOutside } from '../role-changes.ts'
+import type { BootstrapAttempt, Outside, Role } from '../roles.ts'
+import type { BootstrapSnapshot, RestoredSnapshot } from '../state-machine.ts'
+import { AckWatermarks } from '../watermarks.ts'
+import type { Link, Zab } from '../zab.ts'
 import { hasExpectedFounders, rankEnsembles } from './other-ensembles.ts'
-import type { PersistPurpose } from './output.ts'
 import { becomeBlank, isFounder, isWithoutQuorum, join, remember, resetElectionState } from './presence.ts'
 import { conflictsWithRestore, isSameSnapshot, restoredOf } from './restoring.ts'
-import { becomeLooking, becomeOutside } from './role-changes.ts'
-import type { BootstrapAttempt, Outside, Role } from './roles.ts'
-import type { BootstrapSnapshot, RestoredSnapshot } from './state-machine.ts'
-import { AckWatermarks } from './watermarks.ts'
-import type { Link, Zab } from './zab.ts'
 
 /**
  * Returns the ensemble's bootstrap time in milliseconds. This is the wall-clock time or the timestamp derived from the

@@ -2,9 +2,9 @@
  * Recognizes the members of other ensembles. Ensembles never merge: a member that starts beside another ensemble fails
  * (runtime/links/start-check.ts), and a member that already serves keeps serving and warns.
  */
-import { areSameFounders } from './configuration.ts'
-import type { MessageOf } from './message.ts'
-import type { Link, Zab } from './zab.ts'
+import { areSameFounders } from '../configuration.ts'
+import type { MessageOf } from '../message.ts'
+import type { Link, Zab } from '../zab.ts'
 
 /** A different ensemble to which this member is connected. The two share neither locks nor data. */
 export interface OtherEnsemble {

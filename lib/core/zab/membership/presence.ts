@@ -4,17 +4,17 @@
  * ensemble no longer exists.
  */
 
-import { zxidZero } from '../../base/zxid.ts'
-import { ConfigurationHistory } from './configuration-history.ts'
-import { offeredFeatureLevel } from './features.ts'
-import type { MembershipState } from './membership-state.ts'
+import { zxidZero } from '../../../base/zxid.ts'
+import { ConfigurationHistory } from '../configuration-history.ts'
+import { offeredFeatureLevel } from '../features.ts'
+import type { MembershipState } from '../membership-state.ts'
+import type { MessageOf, PresenceState } from '../message.ts'
+import { becomeLooking, becomeOutside } from '../role-changes.ts'
+import type { Role } from '../roles.ts'
+import { AckWatermarks } from '../watermarks.ts'
+import type { Link, Zab } from '../zab.ts'
 import { findReplacement, isForgotten, seesMajorityLost } from './memory-loss.ts'
-import type { MessageOf, PresenceState } from './message.ts'
 import { proposesFounders } from './other-ensembles.ts'
-import { becomeLooking, becomeOutside } from './role-changes.ts'
-import type { Role } from './roles.ts'
-import { AckWatermarks } from './watermarks.ts'
-import type { Link, Zab } from './zab.ts'
 
 /**
  * Sends a presence message, with this member's ensemble and offered feature level, to every connected process that has

@@ -1,11 +1,11 @@
 /** Reports whether the ensemble would survive the loss of any one machine or zone, and if not, why. */
-import { areSeatsFixed, type Configuration, type MemberId, type MemberRecord } from './configuration.ts'
-import { ConfigurationHistory } from './configuration-history.ts'
-import type { Place } from './message.ts'
+import { areSeatsFixed, type Configuration, type MemberId, type MemberRecord } from '../configuration.ts'
+import { ConfigurationHistory } from '../configuration-history.ts'
+import type { Place } from '../message.ts'
+import { isQuorum } from '../quorum.ts'
+import type { Zab } from '../zab.ts'
 import { domainsMin, machineLabelOf } from './placement.ts'
-import { isQuorum } from './quorum.ts'
 import { isAvailable, isLinkedQuorum, votersOf } from './voter-links.ts'
-import type { Zab } from './zab.ts'
 
 /** Where the members run, and which losses would end the quorum. The leader's report is the most reliable. */
 export interface Placement {

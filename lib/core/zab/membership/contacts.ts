@@ -2,8 +2,8 @@
  * Decides which members need links to each other. Every member links to all voters, but observers do not link to each
  * other: they exchange no messages, and a full mesh would cost an idle ensemble quadratic work.
  */
-import type { MemberId } from './configuration.ts'
-import type { Zab } from './zab.ts'
+import type { MemberId } from '../configuration.ts'
+import type { Zab } from '../zab.ts'
 
 /**
  * Whether this member is known to be an observer. A member that has no configuration yet does not count as an observer,

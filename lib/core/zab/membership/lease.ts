@@ -3,10 +3,11 @@
  * a lease, a quorum does not have to include a founding member. Instead, a leader may serve only while it holds an
  * unexpired lease renewal for its epoch. The lease protocol (core/lease) reports renewals to Zab as a `LeaseGrant`.
  */
+
+import { becomeLooking } from '../role-changes.ts'
+import type { Leading } from '../roles.ts'
+import type { LeaseGrant, Zab } from '../zab.ts'
 import { becomeBlank } from './presence.ts'
-import { becomeLooking } from './role-changes.ts'
-import type { Leading } from './roles.ts'
-import type { LeaseGrant, Zab } from './zab.ts'
 
 /**
  * Stores the latest status of the bootstrap lease. If the lease now belongs to a different ensemble and this member has

@@ -1,12 +1,12 @@
 /** Bootstrap from a snapshot: a new ensemble starts with the state of an earlier ensemble. */
 
-import { minEpochAt } from '../../base/zxid.ts'
-import { configurationText } from './configuration.ts'
-import { foundedConfigurations, type MembershipState } from './membership-state.ts'
-import type { MessageOf } from './message.ts'
+import { minEpochAt } from '../../../base/zxid.ts'
+import { configurationText } from '../configuration.ts'
+import { foundedConfigurations, type MembershipState } from '../membership-state.ts'
+import type { MessageOf } from '../message.ts'
+import type { BootstrapSnapshot, RestoredSnapshot } from '../state-machine.ts'
+import type { Zab } from '../zab.ts'
 import { isFounder, isWithoutQuorum } from './presence.ts'
-import type { BootstrapSnapshot, RestoredSnapshot } from './state-machine.ts'
-import type { Zab } from './zab.ts'
 
 /**
  * Whether an ensemble was restored from this snapshot. The cluster id of a restored ensemble ends with the snapshot's

@@ -7,10 +7,10 @@ import {
   type MemberRecord,
   memberIdFrom,
   membersOf,
-} from '../../../../lib/core/zab/configuration.ts'
-import type { PreferredRole } from '../../../../lib/core/zab/message.ts'
-import { type Attendance, nextSeating, withoutVoter } from '../../../../lib/core/zab/seats.ts'
-import { Random } from '../../../../lib/testing/random.ts'
+} from '../../../../../lib/core/zab/configuration.ts'
+import { type Attendance, nextSeating, withoutVoter } from '../../../../../lib/core/zab/membership/seats.ts'
+import type { PreferredRole } from '../../../../../lib/core/zab/message.ts'
+import { Random } from '../../../../../lib/testing/random.ts'
 
 type Presence = 'stable' | 'present' | 'absent' | 'failed'
 
