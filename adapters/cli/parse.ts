@@ -1,5 +1,6 @@
 /** Parses a command line, and rejects every argument and flag that the command's declaration does not accept. */
 import { parseArgs } from 'node:util'
+import { maxOf } from '../../lib/base/arrays.ts'
 import { didYouMean } from '../../lib/operator/suggestions.ts'
 import { type CommandInfo, type Flags, type Form, flagsOf, type Invocation, type Options } from './command.ts'
 import { UsageError } from './exits.ts'
@@ -57,7 +58,7 @@ export function validate(name: string, { forms }: CommandInfo, { args, flags, re
   if (form === undefined) {
     const unknown = selected.length > 0 ? undefined : unknownSubcommand(forms, args)
     if (unknown !== undefined) throw usageError(unknown, forms)
-    const accepted = Math.max(...candidates.map((candidate) => candidate.args.length))
+    const accepted = maxOf(candidates.map((candidate) => candidate.args.length))
     throw usageError(`unexpected argument ${JSON.stringify(args[accepted])}`, candidates)
   }
   for (const [index, argument] of form.args.entries()) {

@@ -7,6 +7,7 @@ import type { Namespace } from 'socket.io'
 import { textOfError, warnOf } from '../../lib/api/events/emit.ts'
 import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
 import { atMost } from '../../lib/api/waiting/at-most.ts'
+import { pushAll } from '../../lib/base/arrays.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { emitWarning } from '../../lib/base/warnings.ts'
@@ -210,7 +211,7 @@ export class Cluster {
       if (!history.hasSession(nsp, pid)) return undefined
     }
     const claimed: unknown[] = []
-    const onResponse = (values: unknown[]): number => claimed.push(...values)
+    const onResponse = (values: unknown[]): number => pushAll(claimed, values)
     await this.request({ type: 'claim', nsp, pid }, { name, onResponse }).catch(nothing)
     return claimed[0] as SavedSession | undefined
   }

@@ -11,6 +11,7 @@ import { Adapter, type BroadcastOptions, type Room, type Session, type SocketId 
 import { warnOf } from '../../lib/api/events/emit.ts'
 import { yieldIfNeeded } from '../../lib/api/events/slices.ts'
 import { queueMicrotask } from '../../lib/base/ambient.ts'
+import { pushAll } from '../../lib/base/arrays.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
 import type { Cluster, NamespaceHandler, Responder } from './cluster.ts'
 import { formatOffset, type Offset, parseOffset } from './history.ts'
@@ -167,7 +168,7 @@ export class NamespaceAdapter extends Adapter {
     const responses: unknown[] = []
     const completed = this.#cluster.request(
       { type: 'serverSideEmitWithAck', nsp, data: data.slice(0, -1) },
-      { name: 'serverSideEmit', onResponse: (values) => responses.push(...values) },
+      { name: 'serverSideEmit', onResponse: (values) => pushAll(responses, values) },
     )
     completed.then(
       () => callListener(listener, null, responses),

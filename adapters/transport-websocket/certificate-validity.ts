@@ -3,6 +3,7 @@
  * signed by `ca`.
  */
 import type { X509Certificate } from 'node:crypto'
+import { minOf } from '../../lib/base/arrays.ts'
 import { parseCertificates } from '../http-shared/pem.ts'
 import type { TlsOptions } from './limits.ts'
 
@@ -38,7 +39,7 @@ export class CertificateChain {
 
   /** The earliest expiry in the chain, in milliseconds since the Unix epoch. */
   get expiresAt(): number | undefined {
-    return this.#chain.length === 0 ? undefined : Math.min(...this.#chain.map(endOf))
+    return this.#chain.length === 0 ? undefined : minOf(this.#chain.map(endOf))
   }
 
   /** Describes a certificate in the chain that has expired at `now`, if any. */

@@ -4,6 +4,7 @@
  */
 
 import { readdirSync, statSync } from 'node:fs'
+import { maxOf } from '../base/arrays.ts'
 import { CoordError } from '../base/errors.ts'
 import { sleep } from '../base/sleep.ts'
 import { isAbsent } from '../base/system-errors.ts'
@@ -56,7 +57,7 @@ export async function dialSharedMember(
   for (;;) {
     const numbers = await names.list()
     if (numbers.length === 0) throw unhosted(path, 'no shared member is running in the directory')
-    const probe = await names.probe(Math.max(...numbers))
+    const probe = await names.probe(maxOf(numbers))
     if (probe.type === 'alive') {
       const channel = channelToHost(probe.connection)
       channel.send({ kind: 'operate', purpose } satisfies ChannelRequest)

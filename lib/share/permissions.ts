@@ -5,6 +5,7 @@
 import type { Stats } from 'node:fs'
 import { chmod, lstat, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { pushAll } from '../base/arrays.ts'
 import { isAbsent } from '../base/system-errors.ts'
 
 const setGroupId = 0o2000
@@ -78,7 +79,11 @@ async function findForeign(
       const found = await lstat(path)
       if (found.uid !== owner && found.uid !== 0) return { name, uid: found.uid }
       await visit(path, found)
-      if (found.isDirectory()) pending.push(...(await readdir(path)).map((child) => join(name, child)))
+      if (found.isDirectory())
+        pushAll(
+          pending,
+          (await readdir(path)).map((child) => join(name, child)),
+        )
     } catch (error) {
       // Ignore missing files, because the running member may delete files during the walk.
       if (!isAbsent(error)) throw error

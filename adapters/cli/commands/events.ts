@@ -1,5 +1,6 @@
 /** The `events` command, which lists recent member events and operator actions. */
 import { setTimeout } from '../../../lib/base/ambient.ts'
+import { maxOf } from '../../../lib/base/arrays.ts'
 import type { EventView } from '../../../lib/operator/shapes.ts'
 import type { Run } from '../command.ts'
 import { safe, timeText } from '../text.ts'
@@ -38,7 +39,10 @@ export const events: Run = async ({ args: [name], flags, ensemble, json, print, 
     const { address } = await ensemble.best()
     const recent = await ensemble.request(address, 'recentChanges').catch(() => [])
     const fresh = recent.filter(({ action, at }) => action !== undefined && at > printedAt)
-    printedAt = Math.max(printedAt, ...fresh.map(({ at }) => at))
+    printedAt = maxOf(
+      fresh.map(({ at }) => at),
+      printedAt,
+    )
     return fresh.map((event) => ({
       member: event.by ?? 'an operator',
       number: event.number,

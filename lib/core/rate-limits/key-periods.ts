@@ -3,6 +3,8 @@
  * different periods use separate lists, so that a limit of 5 per second cannot expire the permits of a limit of 20 per
  * hour.
  */
+
+import { minOf } from '../../base/arrays.ts'
 import { carriedSerial, endOf, type PermitList, periodOf, serialOf } from './permit-list.ts'
 
 /**
@@ -33,5 +35,5 @@ export function withOwnList(live: readonly PermitList[], own: PermitList): reado
 export function fullUntil(live: readonly PermitList[], perMs: number): number | undefined {
   if (live.length < periodsMax) return undefined
   const periods = new Set(live.map(periodOf))
-  return periods.size < periodsMax || periods.has(perMs) ? undefined : Math.min(...live.map(endOf))
+  return periods.size < periodsMax || periods.has(perMs) ? undefined : minOf(live.map(endOf))
 }

@@ -4,6 +4,8 @@
  * A period that has no permits yet inherits the permits of the next shorter period, in a *carried* list. If the shorter
  * period grants another permit later, the carried list is dropped. From feature level 6 on, carried lists are ignored.
  */
+
+import { maxOf } from '../../base/arrays.ts'
 import { isCarried } from './key-periods.ts'
 import { carriedSerial, countingAt, merged, type PermitList, pairsOf, periodOf } from './permit-list.ts'
 
@@ -16,7 +18,10 @@ export function carriedList(live: readonly PermitList[], now: number, perMs: num
     const carried = live.find((list) => periodOf(list) === perMs && isCarried(list))
     return countingAt(carried, now, perMs)
   }
-  const shorterMs = Math.max(0, ...live.map(periodOf).filter((period) => period < perMs))
+  const shorterMs = maxOf(
+    live.map(periodOf).filter((period) => period < perMs),
+    0,
+  )
   let carried: PermitList | undefined
   for (const list of live.filter((candidate) => periodOf(candidate) === shorterMs))
     carried = merged(carried ?? [carriedSerial, perMs], pairsOf(countingAt(list, now, perMs) as PermitList))

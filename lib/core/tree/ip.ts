@@ -1,4 +1,5 @@
 /** Addresses and networks of the `ip` scheme: IPv4 and IPv6 with an optional prefix length, as in `10.0.0.0/8`. */
+import { pushAll } from '../../base/arrays.ts'
 
 /** Whether a string is a valid id for the `ip` scheme: an address with an optional prefix length. */
 export function isIpPattern(pattern: string): boolean {
@@ -87,7 +88,7 @@ function parseGroups(text: string): readonly number[] | undefined {
   const bytes: number[] = []
   for (const [index, group] of groups.entries()) {
     const v4 = index === groups.length - 1 ? parseV4(group) : undefined
-    if (v4 !== undefined) bytes.push(...v4)
+    if (v4 !== undefined) pushAll(bytes, v4)
     else if (/^[0-9a-f]{1,4}$/i.test(group))
       bytes.push(Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255)
     else return undefined

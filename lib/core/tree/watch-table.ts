@@ -12,6 +12,8 @@
  * be watched: `exists` accepts a missing node, while `data` and `children` require a successful read. Callers also drop
  * the events for nodes that a session may not read (`FiredWatch.acl`).
  */
+
+import { pushAll } from '../../base/arrays.ts'
 import { unreachable } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { Acl } from './acl.ts'
@@ -139,7 +141,7 @@ export class WatchTable {
       for (const path of changedBelow(trees, root)) paths.add(path)
     }
     const missed: MissedChange[] = []
-    for (const path of paths) missed.push(...missedAt(trees, path))
+    for (const path of paths) pushAll(missed, missedAt(trees, path))
     const fired: FiredWatch[] = []
     for (const { type, path, zxid, acl } of missed.sort(inOrderOfChanges)) {
       if (type === 'children') this.#fireChildren(path, zxid, acl, fired)
@@ -171,19 +173,19 @@ export class WatchTable {
   /** Fires the watches on a node. A deletion also fires the node's `children` watches. */
   #fireNode(event: WatchEvent, acl: Acl, fired: FiredWatch[]): void {
     const { type, path } = event
-    const notified = union(this.#data.take(path), this.#persistent.of(path), this.#recursiveOf(path))
+    const notified = union([this.#data.take(path), this.#persistent.of(path), this.#recursiveOf(path)])
     fire(fired, notified, event, acl)
     if (type === 'deleted') fire(fired, this.#children.take(path), event, acl, notified)
   }
 
   #fireChildren(path: string, zxid: Zxid, acl: Acl, fired: FiredWatch[]): void {
-    const notified = union(this.#children.take(path), this.#persistent.of(path))
+    const notified = union([this.#children.take(path), this.#persistent.of(path)])
     if (notified.size > 0) fire(fired, notified, { type: 'children', path, zxid }, acl)
   }
 
   /** The sessions with a recursive watch on `path` or one of its ancestors. */
   #recursiveOf(path: string): ReadonlySet<SessionId> {
-    return this.#recursive.size === 0 ? noSessions : union(...this.#recursive.above(path).toReversed())
+    return this.#recursive.size === 0 ? noSessions : union(this.#recursive.above(path).toReversed())
   }
 
   #listOf(kind: WatchKind): WatchList {
@@ -219,7 +221,7 @@ export function weightOfDeepWatch(path: string): number {
 const noSessions: ReadonlySet<SessionId> = new Set()
 
 /** Returns the union of the sets, preserving insertion order. */
-function union(...sets: readonly ReadonlySet<SessionId>[]): ReadonlySet<SessionId> {
+function union(sets: readonly ReadonlySet<SessionId>[]): ReadonlySet<SessionId> {
   let only = noSessions
   let all: Set<SessionId> | undefined
   for (const set of sets) {

@@ -1,5 +1,6 @@
 /** The operator overview of a queue. */
 
+import { minOf } from '../../base/arrays.ts'
 import { type RecipeContext, type RecipeSession, retryAcrossSessions } from '../common/context.ts'
 import { countIn, listChildren, statsIn } from '../common/parents.ts'
 import { isWaiter } from '../locks/contenders.ts'
@@ -67,7 +68,7 @@ export function queueOverview(context: RecipeContext, path: string, limit: numbe
       const none = { session: undefined, takenAt: undefined }
       return at === undefined ? [] : [{ id, at, state: at <= now ? 'waiting' : 'delayed', attempts: 0, ...none }]
     })
-    const oldestAt = Math.min(oldest, ...dueTimes.slice(0, due))
+    const oldestAt = minOf(dueTimes.slice(0, due), oldest)
     return {
       path,
       waiting: Math.max(0, all - held) + due,
@@ -100,5 +101,5 @@ async function oldestIn(session: RecipeSession, items: string): Promise<number> 
     after = rank === undefined ? name : `${rank}~`
   }
   const found = await statsIn(session, items, first.filter(isItem))
-  return Math.min(...[...found.values()].map(({ ctime }) => ctime))
+  return minOf(Array.from(found.values(), ({ ctime }) => ctime))
 }

@@ -6,6 +6,8 @@
  * `open` therefore lists the time ranges below the mark in which no run has started. Runs in those ranges can still
  * start once the clock is corrected.
  */
+
+import { minOf } from '../../base/arrays.ts'
 import { boolean, list, object, oneOf, optional, text, where } from '../../base/shapes.ts'
 import { nameIn } from '../common/holder-data.ts'
 import { isoDate, longName, moment, recordIn } from '../common/records.ts'
@@ -160,7 +162,12 @@ export function nextOpen(record: ScheduleRecord, times: Times, after: number): n
   while (next !== undefined && hasBegun(record, next)) {
     const past = next
     const firsts = record.open.map(([first]) => first).filter((first) => first > past)
-    next = times.next(Math.min(record.through, ...firsts.map((first) => first - 1)))
+    next = times.next(
+      minOf(
+        firsts.map((first) => first - 1),
+        record.through,
+      ),
+    )
   }
   return next
 }

@@ -3,6 +3,8 @@
  * holders), for example after EMFILE or ENOSPC. Otherwise the member could grant or renew a lock that the next process
  * would not know about. To the core, the delay looks like a slow disk.
  */
+
+import { pushAll } from '../../base/arrays.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { ClientHolders } from './client-holders.ts'
 
@@ -35,7 +37,7 @@ export class ConfirmationGate {
     holders.onPersisted(tokens, clock)
     const { writeFailure } = holders
     if (writeFailure === undefined && this.#retry === undefined) return true
-    this.#withheld.push(...tokens)
+    pushAll(this.#withheld, tokens)
     this.#retry ??= clock.setTimer(retryMs, () => this.#tryAgain())
     if (!this.#hasWarned) {
       this.#hasWarned = true

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
+import { minOf } from '../../base/arrays.ts'
 import { hasHeapLimit, isNode, mayInspectSystem } from '../../base/platform.ts'
 import type { MemoryLimits } from './memory-budget.ts'
 
@@ -91,5 +92,5 @@ export function hardLimitOf(reported: number | undefined, read: (path: string) =
       return limitFrom(() => text)
     })
   const constraint = limitFrom(() => reported)
-  return Math.min(...limitsIn(hard), limitsIn(soft).includes(constraint) ? none : constraint)
+  return minOf(limitsIn(hard), limitsIn(soft).includes(constraint) ? none : constraint)
 }

@@ -1,0 +1,38 @@
+/**
+ * Replacements for calls such as `Math.max(...values)` and `push(...values)`. A spread puts every element on the stack,
+ * which overflows at about 120,000 elements, or earlier in a deep call.
+ */
+
+/** Returns the smallest of `values` and `initial`. */
+export function minOf(values: Iterable<number>, initial: number = Number.POSITIVE_INFINITY): number {
+  let min = initial
+  for (const value of values) min = Math.min(min, value)
+  return min
+}
+
+/** Returns the largest of `values` and `initial`. */
+export function maxOf(values: Iterable<number>, initial: number = Number.NEGATIVE_INFINITY): number {
+  let max = initial
+  for (const value of values) max = Math.max(max, value)
+  return max
+}
+
+export function pushAll<T>(target: T[], values: Iterable<T>): void {
+  for (const value of values) target.push(value)
+}
+
+/** Replaces the first `count` elements of `target` with `values`. */
+export function replaceFirst<T>(target: T[], count: number, values: readonly T[]): void {
+  const rest = target.splice(0).slice(count)
+  pushAll(target, values)
+  pushAll(target, rest)
+}
+
+const partsPerConcat = 1024
+
+/** Like `parts.flat()`, but several times faster. */
+export function concatAll<T>(parts: readonly (readonly T[])[]): T[] {
+  if (parts.length <= partsPerConcat) return ([] as T[]).concat(...parts)
+  const half = parts.length >> 1
+  return concatAll(parts.slice(0, half)).concat(concatAll(parts.slice(half)))
+}
