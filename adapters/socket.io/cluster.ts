@@ -211,7 +211,7 @@ export class Cluster {
       if (!history.hasSession(nsp, pid)) return undefined
     }
     const claimed: unknown[] = []
-    const onResponse = (values: unknown[]): number => pushAll(claimed, values)
+    const onResponse = (values: unknown[]): void => pushAll(claimed, values)
     await this.request({ type: 'claim', nsp, pid }, { name, onResponse }).catch(nothing)
     return claimed[0] as SavedSession | undefined
   }

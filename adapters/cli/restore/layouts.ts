@@ -24,7 +24,7 @@ export const userFolders: Readonly<Partial<Record<RecipeKind, readonly string[]>
 /** Returns the kind of recipe whose root is `node`, if any. */
 export function recipeKindOf(tree: DataTree, path: string, node: Znode): RecipeKind | undefined {
   const isContainer = (name: string): boolean => tree.childOf(node, name)?.mode === 'container'
-  const holds = (name: string, matches: (name: string, child: Znode) => boolean): boolean => {
+  const holds = (name: string, matches: (name: string, child: Readonly<Znode>) => boolean): boolean => {
     const folder = tree.childOf(node, name)
     for (const child of folder === undefined ? [] : tree.childrenOf(folder)) if (matches(...child)) return true
     return false
@@ -48,7 +48,7 @@ export function recipeKindOf(tree: DataTree, path: string, node: Znode): RecipeK
     : undefined
 }
 
-const isJob = (_name: string, { data }: Znode): boolean =>
+const isJob = (_name: string, { data }: Readonly<Znode>): boolean =>
   isUniqueName(startOptionsOf(data).key) || endedCzxidIn(recordIn(data)) !== undefined
 
 /** Whether a node is a key-value store, whose keys are never sequential nodes. */
