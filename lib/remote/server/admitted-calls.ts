@@ -5,8 +5,9 @@
  */
 
 import type { SharedLimit } from '../../base/shared-limit.ts'
+import { weightOf } from '../../base/weight.ts'
 import type { CallResult, SessionCall, SessionLink } from '../../ports/session-link.ts'
-import { callWeightMax, frameWeightMax, weightOf } from '../protocol/weight.ts'
+import { callWeightMax, frameWeightMax } from '../protocol/weight.ts'
 import { forbiddenPath, type Grant, needsRoot } from './grant.ts'
 import { createRoot } from './granted-root.ts'
 import type { ClientHosting, ServedLimits } from './serving.ts'
