@@ -41,12 +41,18 @@ export interface HostServerOptions {
  */
 const unreadBytesMax = 0x1_0000
 
+/** The highest feature levels that a process supports, and that its `compatibleWith` allows. */
+interface Levels {
+  readonly level: number
+  readonly levelMax: number
+}
+
 export class HostServer {
   readonly #options: HostServerOptions
   readonly #sessions: RemoteHost
   readonly #operators: OperatorServer
-  /** The status channel of each process that shares the member, with the feature level that the process supports. */
-  readonly #viewers = new Map<Channel, number>()
+  /** The status channel of each process that shares the member, with the feature levels of the process. */
+  readonly #viewers = new Map<Channel, Levels>()
 
   constructor(options: HostServerOptions) {
     const { coord, served } = options
@@ -61,7 +67,8 @@ export class HostServer {
       greeted()
       // Library versions older than 0.2.0 do not announce a feature level.
       const peerLevel = featureLevelIn(first) ?? 0
-      if (greeting?.kind === 'look') this.#show(chosen, peerLevel)
+      const levelMax = featureLevelIn(first, 'levelMax') ?? peerLevel
+      if (greeting?.kind === 'look') this.#show(chosen, { level: peerLevel, levelMax })
       else if (greeting === undefined) this.#sessions.serve(chosen, () => this.#rejectionOf(peerLevel) ?? fullGrant)
       else this.#operators.serveChannel(chosen, greeting.purpose)
     })
@@ -71,21 +78,22 @@ export class HostServer {
   broadcastView(): void {
     if (this.#viewers.size === 0) return
     const view = this.#options.view()
-    for (const [viewer, peerLevel] of this.#viewers)
-      if ((viewer.bufferedBytes ?? 0) <= unreadBytesMax) viewer.send(this.#viewFor(peerLevel, view))
+    for (const [viewer, { level }] of this.#viewers)
+      if ((viewer.bufferedBytes ?? 0) <= unreadBytesMax) viewer.send(this.#viewFor(level, view))
   }
 
   /**
-   * The highest feature level that every connected process supports. Processes below `oldestCompatibleLevel` are
+   * The highest feature level that every connected process allows. Processes below `oldestCompatibleLevel` are
    * rejected and do not count.
    */
   get commonFeatureLevel(): number {
-    return Math.min(...[...this.#viewers.values()].filter((level) => level >= oldestCompatibleLevel))
+    const compatible = [...this.#viewers.values()].filter(({ level }) => level >= oldestCompatibleLevel)
+    return Math.min(...compatible.map(({ levelMax }) => levelMax))
   }
 
   /** Whether another process is connected that could take over hosting the shared member. */
   get #hasStandby(): boolean {
-    const compatible = [...this.#viewers.values()].filter((level) => this.#rejectionOf(level) === undefined)
+    const compatible = [...this.#viewers.values()].filter(({ level }) => this.#rejectionOf(level) === undefined)
     return compatible.length > this.#options.localJoins()
   }
 
@@ -114,9 +122,9 @@ export class HostServer {
     return { ...view, explanation: { ...view.explanation, noLeader: 'closed', reason }, obstacle: { code, reason } }
   }
 
-  #show(channel: Channel, peerLevel: number): void {
+  #show(channel: Channel, levels: Levels): void {
     const { served, view, deadSessionsEnded } = this.#options
-    this.#viewers.set(channel, peerLevel)
+    this.#viewers.set(channel, levels)
     const gone = new AbortController()
     channel.open({
       message: () => {},
@@ -126,7 +134,7 @@ export class HostServer {
       },
       schema: firstMessage,
     })
-    channel.send(this.#viewFor(peerLevel, view()))
+    channel.send(this.#viewFor(levels.level, view()))
     void served
       .then(() => deadSessionsEnded(gone.signal))
       .then(() => channel.send({ kind: 'settled' } satisfies Settled))

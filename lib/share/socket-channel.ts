@@ -17,14 +17,14 @@ export function channelToNonHost(socket: Socket): Channel {
  * Creates a channel to the process that hosts the shared member. The channel adds this process's feature level to the
  * first message, so that the host process can check whether this process would be able to take over.
  */
-export function channelToHost(socket: Socket): Channel {
+export function channelToHost(socket: Socket, levelMax: number = featureLevel): Channel {
   const limits = { frameBytesMax: answerBytesMax, bufferedBytesMax: answerBytesMax }
   const channel = frameChannel(new StreamConnection(socket, limits))
   let hasGreeted = false
   return {
     open: (handlers) => channel.open(handlers),
     send: (message) => {
-      channel.send(hasGreeted ? message : { ...(message as object), level: featureLevel })
+      channel.send(hasGreeted ? message : { ...(message as object), level: featureLevel, levelMax })
       hasGreeted = true
     },
     close: (reason) => channel.close(reason),

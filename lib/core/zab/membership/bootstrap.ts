@@ -25,6 +25,7 @@ import { epochAt, epochMax, epochOf, epochOriginMs, zxidZero } from '../../../ba
 import { areSameFounders, defaultSeats, type MemberId, type MemberRecord } from '../configuration.ts'
 import { ConfigurationHistory } from '../configuration-history.ts'
 import { isElectable } from '../election.ts'
+import { initialFeatureLevel } from '../features.ts'
 import { type Epochs, foundedConfigurations, type MembershipState } from '../membership-state.ts'
 import type { MessageOf, Preparation } from '../message.ts'
 import type { PersistPurpose } from '../output.ts'
@@ -111,7 +112,7 @@ function query(zab: Zab): void {
   const restoring: (readonly [address: string, snapshot: string])[] = []
   let areOthersBlank = true
   let epoch = Math.max(zab.epochs.accepted, epochAt(zab.wallMs))
-  let { features } = zab
+  let features = initialFeatureLevel(zab)
   for (const address of zab.membershipState.founders) {
     const link = address === zab.self.address ? undefined : linkTo(zab, address)
     const restores = address === zab.self.address ? zab.restoration?.id : link?.presence?.restores
@@ -166,7 +167,7 @@ export function bootstrapAlone(
 ): void {
   assert(zab.configurations.isEmpty, 'a member that already has a configuration must not bootstrap another ensemble')
   becomeBlank(zab)
-  const founded = { ...preparationOf(zab, [zab.self], epoch, zab.features), cluster }
+  const founded = { ...preparationOf(zab, [zab.self], epoch, initialFeatureLevel(zab)), cluster }
   if (snapshot === undefined) bootstrap(zab, founded)
   else installSnapshot(zab, zab.role as Outside, founded, snapshot)
 }

@@ -1,7 +1,7 @@
 /** Scenarios for configuration changes. */
 
 import assert from 'node:assert/strict'
-import { featureLevel } from '../../../../lib/core/zab/features.ts'
+import { featureLevel, oldestCompatibleLevel } from '../../../../lib/core/zab/features.ts'
 import type { MembershipOutcome } from '../../../../lib/core/zab/membership/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
@@ -388,6 +388,23 @@ export const configuration: readonly Scenario[] = [
       world.runFor(5000)
       assert.deepEqual(observer.refusals, [])
       writeAt(world, observer)
+    },
+  },
+  {
+    title: 'an absent observer does not keep an offline upgrade below the oldest compatible level',
+    play() {
+      const [world] = serving(
+        durable(3, 1).map((spec) => ({ ...spec, features: 3 })),
+        { seats: 3 },
+      )
+      world.runFor(1000)
+      const voters = others(world, world.member('d'))
+      for (const member of world.members) member.crash()
+      for (const member of voters) {
+        Object.assign(member.spec, { features: undefined })
+        member.start()
+      }
+      assert.ok(world.runFor(10_000, () => world.leader?.peer?.zab.level === oldestCompatibleLevel))
     },
   },
   {
