@@ -11,7 +11,7 @@ export interface Reader {
   pump(): void
 }
 
-const readsPerTurn = 1000
+export const readsPerTurn = 1000
 /** The minimum number of reads that a resumed reader may perform, to amortize the fixed cost of resuming it. */
 const shareMin = 16
 
