@@ -6,7 +6,7 @@
  * missing. Writers should replace the file atomically with a rename, because a partially written file lists only some
  * of the members.
  */
-import { readFile } from 'node:fs/promises'
+import { readFile } from '../../lib/base/disk.ts'
 import { textOfFile } from '../../lib/base/text-file.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
 
@@ -20,7 +20,9 @@ export function fileDiscovery(path: string): Discovery {
   return {
     description: `file ${path}`,
     find: async (signal) => {
-      const text = textOfFile(await readFile(path, { signal }))
+      const bytes = await readFile(path)
+      signal.throwIfAborted()
+      const text = textOfFile(bytes)
       const lines = text.split(/\r\n?|\n/).map((line) => line.replace(/#.*/, '').trim())
       return lines.filter((line) => line !== '')
     },

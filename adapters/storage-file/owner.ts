@@ -14,6 +14,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { isWindows } from '../../lib/base/platform.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 import type { Files, OpenFile, OpenMode } from './files.ts'
 import { newOwnerName, ownerName } from './layout.ts'
@@ -65,15 +66,27 @@ export class Owner {
   }
 
   /**
-   * Marks the takeover as complete in the owner file, meaning that no previous owner can still write to the log.
-   *
-   * The file is edited in place, because a rename could overwrite the owner file of a process that has taken over
-   * since. No sync is needed: if a crash loses the edit, the next owner merely copies the last segment again.
+   * Marks the takeover as complete in the owner file, meaning that no previous owner can still write to the log. If a
+   * crash loses the mark, the next owner merely copies the last segment again.
    */
-  async completeTakeover(): Promise<void> {
+  completeTakeover(): Promise<void> {
+    return this.#mark('@')
+  }
+
+  /**
+   * Makes the next owner copy the last segment, because this process may still write to it after releasing the lock. A
+   * crash that loses the mark also prevents that write.
+   */
+  async fenceLateWrites(): Promise<void> {
+    if (isWindows()) throw new Error('Windows cannot replace a file that is open')
+    await this.#mark('?')
+  }
+
+  /** Edits the file in place, because a rename could overwrite the owner file of a process that has taken over since. */
+  async #mark(separator: '@' | '?'): Promise<void> {
     const file = await this.open(ownerName, 'edit')
     try {
-      await file.write([Buffer.from('@')], tokenLength)
+      await file.write([Buffer.from(separator)], tokenLength)
     } finally {
       await file.close()
     }

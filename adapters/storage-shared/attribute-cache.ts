@@ -3,7 +3,7 @@
  * (`acregmax`), so a check based on `stat` can miss changes by another host. Opening a file forces the NFS client to
  * revalidate the file with the server (close-to-open consistency).
  */
-import fs from 'node:fs/promises'
+import { open } from '../../lib/base/disk.ts'
 import { identifyFileSystem } from '../../lib/base/file-systems.ts'
 import { isLinux } from '../../lib/base/platform.ts'
 
@@ -22,5 +22,5 @@ export async function mayCacheAttributes(directory: string): Promise<boolean> {
 
 /** Refreshes the cached attributes of a file. Rejects with ENOENT or ESTALE if the file is gone. */
 export async function revalidate(path: string): Promise<void> {
-  await (await fs.open(path, 'r')).close()
+  await (await open(path, 'r')).close()
 }

@@ -1,6 +1,7 @@
 /** Creates the directory of a store. */
-import { mkdir, stat } from 'node:fs/promises'
+
 import { dirname } from 'node:path'
+import { hasType, mkdir, stat } from '../../lib/base/disk.ts'
 import { syncDirectory } from '../../lib/base/sync-directory.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
 
@@ -33,7 +34,8 @@ async function create(directory: string, mode?: number): Promise<void> {
     await mkdir(directory, mode)
   } catch (error) {
     // The code is not always EEXIST: Windows reports EPERM for the root of a drive.
-    if ((await stat(directory).catch(() => undefined))?.isDirectory() === true) return
+    const found = await stat(directory).catch(() => undefined)
+    if (found !== undefined && hasType(found, 'directory')) return
     throw error
   }
   await syncDirectory(dirname(directory))

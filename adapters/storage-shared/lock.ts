@@ -12,8 +12,8 @@
  */
 import { createHash } from 'node:crypto'
 import type { BigIntStats } from 'node:fs'
-import { readFile, readlink, realpath, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { inodeOf, readFile, readlink, realpath } from '../../lib/base/disk.ts'
 import { localAddresses } from '../../lib/base/local-socket.ts'
 import { isLinux, isWindows, usesSocketFiles } from '../../lib/base/platform.ts'
 import { isAbsent, isDenied } from '../../lib/base/system-errors.ts'
@@ -53,11 +53,11 @@ export async function lock(directory: string): Promise<Lock> {
   }
   const refresh = async (): Promise<void> => {
     const realPath = await realpath(directory)
-    let name = inodeNameOf(await stat(realPath, { bigint: true }))
+    let name = inodeNameOf(await inodeOf(realPath))
     store = `the store ${realPath}`
     if (!held.has(`pin-${name}`)) {
       const pinned = pinDirectory(realPath, store)
-      // The directory may have been replaced since the `stat` call.
+      // The directory may have been replaced in the meantime.
       name = inodeNameOf(pinned.stats)
       isPinExclusive = pinned.isExclusive
       held.set(`pin-${name}`, pinned)
@@ -97,7 +97,7 @@ export async function lock(directory: string): Promise<Lock> {
   }
 }
 
-const inodeNameOf = ({ dev, ino }: BigIntStats): string => hashOf(`${dev}:${ino}`)
+const inodeNameOf = ({ dev, ino }: Pick<BigIntStats, 'dev' | 'ino'>): string => hashOf(`${dev}:${ino}`)
 
 /**
  * Returns the id of this process's mount namespace, or an empty string if /proc is missing or access is denied. Any
@@ -118,7 +118,7 @@ async function reachOfLocks(): Promise<string | undefined> {
   // Socket files guarantee no exclusion, and a file system may accept `O_EXLOCK` without enforcing it.
   if (!isLinux()) return undefined
   try {
-    const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8')
+    const boot = String(await readFile('/proc/sys/kernel/random/boot_id'))
     // Include the socket address format in the hash that identifies the lock's scope. JavaScript runtimes format
     // abstract socket addresses differently, so processes on different runtimes may not exclude each other.
     return hashOf(`${boot} ${await readlink('/proc/self/ns/net')} ${localAddresses('').join(' ')}`)

@@ -3,7 +3,7 @@
  * a cleaner can delete a file, and two processes can replace a stale file simultaneously. On macOS, they supplement the
  * lock on the directory itself (pin-directory.ts).
  */
-import { chmod, unlink } from 'node:fs/promises'
+import { chmod, unlink } from '../../lib/base/disk.ts'
 import { hasCode } from '../../lib/base/errors.ts'
 import { dial, localAddress } from '../../lib/base/local-socket.ts'
 import { isAbsent, isDenied } from '../../lib/base/system-errors.ts'

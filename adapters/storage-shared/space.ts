@@ -1,7 +1,7 @@
 /** Measures the disk space of a store's directory. */
 import type { StatsFs } from 'node:fs'
-import { readdir, readFile, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readdir, readFile, stat, statfs } from '../../lib/base/disk.ts'
 import { mayInspectSystem } from '../../lib/base/platform.ts'
 import type { StorageSpace } from '../../lib/ports/storage.ts'
 
@@ -17,8 +17,8 @@ let hasSystemUsers: Promise<boolean> | undefined
 /** Whether this process may use the blocks that are reserved for root. The root of a rootless container may not. */
 async function isRoot(): Promise<boolean> {
   if (process.geteuid?.() !== 0) return false
-  hasSystemUsers ??= readFile('/proc/self/uid_map', 'utf8').then(
-    (map) => /^\s*0\s+0\s/m.test(map),
+  hasSystemUsers ??= readFile('/proc/self/uid_map').then(
+    (map) => /^\s*0\s+0\s/m.test(String(map)),
     () => true,
   )
   return hasSystemUsers

@@ -4,10 +4,11 @@
  * seconds.
  */
 import { renameSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
 import { setTimeout } from './ambient.ts'
 import { backoffMs } from './backoff.ts'
+import { rename, unlink } from './disk.ts'
 import { isWindows } from './platform.ts'
+import { codeOf } from './system-errors.ts'
 
 const busyCodes: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EBUSY'])
 /** The retry limit for asynchronous calls. With `retryBackoffMs`, the retries take about five seconds in total. */
@@ -33,7 +34,13 @@ export async function retryWhileBusy<T>(operation: () => Promise<T>): Promise<T>
 export const renameFile = (from: string, to: string): Promise<void> => retryWhileBusy(() => rename(from, to))
 
 /** Removes a file. Does nothing if the file does not exist. */
-export const removeFile = (path: string): Promise<void> => retryWhileBusy(() => rm(path, { force: true }))
+export async function removeFile(path: string): Promise<void> {
+  try {
+    await retryWhileBusy(() => unlink(path))
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') throw error
+  }
+}
 
 export function renameFileSync(from: string, to: string): void {
   for (let attempt = 0; ; attempt++) {

@@ -1,5 +1,5 @@
 /** Identifies the file system of a directory. Only Linux has stable file system type numbers. */
-import fs from 'node:fs/promises'
+import { statfs } from './disk.ts'
 
 /** The file systems that are known to be local, by their `statfs` type number. */
 const localTypes: ReadonlySet<number> = new Set([
@@ -21,7 +21,7 @@ export interface FileSystem {
 
 export async function identifyFileSystem(directory: string): Promise<FileSystem> {
   // 32-bit systems sign-extend the type.
-  const type = (await fs.statfs(directory)).type >>> 0
+  const type = (await statfs(directory)).type >>> 0
   return { type, isLocal: localTypes.has(type) }
 }
 

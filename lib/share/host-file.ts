@@ -9,7 +9,7 @@
  *   lock when the process exits. A refused connection alone is not proof, because a full backlog also causes refusals.
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { readFile } from '../base/disk.ts'
 import { exclusiveOpenFlags } from '../base/platform.ts'
 
 /**
@@ -27,7 +27,7 @@ export function writeHostFile(path: string, address: string): () => void {
  * read.
  */
 export function readHostFile(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch(() => undefined)
+  return readFile(path).then(String, () => undefined)
 }
 
 /**

@@ -2,10 +2,10 @@
  * Restores the permissions of a shared directory. If a pod has `securityContext.fsGroup`, the kubelet gives the group
  * read and write access to everything on the volume at each mount, so mode 700 becomes 2770.
  */
-import type { Stats } from 'node:fs'
-import { chmod, lstat, readdir } from 'node:fs/promises'
+
 import { join } from 'node:path'
 import { pushAll } from '../base/arrays.ts'
+import { chmod, type FileStats, hasType, lstat, readdir } from '../base/disk.ts'
 import { isAbsent } from '../base/system-errors.ts'
 
 const setGroupId = 0o2000
@@ -23,7 +23,7 @@ export const hasMemberData = (names: readonly string[]): boolean =>
  * /tmp or a home directory, is never changed. Neither is a world-writable directory, because any user may have tampered
  * with its contents.
  */
-export function mayRestrict({ mode }: Pick<Stats, 'mode'>, names: readonly string[]): boolean {
+export function mayRestrict({ mode }: Pick<FileStats, 'mode'>, names: readonly string[]): boolean {
   if ((mode & 0o077) === 0 || (mode & (sticky | 0o002)) !== 0) return false
   // Also allow resetting a directory that has no data yet if its mode is 2770, which Kubernetes sets for `fsGroup`
   // volumes. The previous pod may have been killed after creating the directory but before storing any data.
@@ -43,7 +43,7 @@ export interface ForeignEntry {
  */
 export async function restrict(
   root: string,
-  { uid, mode }: Pick<Stats, 'uid' | 'mode'>,
+  { uid, mode }: Pick<FileStats, 'uid' | 'mode'>,
 ): Promise<ForeignEntry | undefined> {
   const foreign = await findForeign(root, uid, async () => {})
   if (foreign !== undefined) return foreign
@@ -53,7 +53,7 @@ export async function restrict(
   let isVerified = false
   try {
     const added = await findForeign(root, uid, async (path, found) => {
-      const isTooWide = found.uid === uid && !found.isSymbolicLink() && (found.mode & 0o077) !== 0
+      const isTooWide = found.uid === uid && !hasType(found, 'symlink') && (found.mode & 0o077) !== 0
       if (isTooWide) await chmod(path, found.mode & 0o700)
     })
     isVerified = added === undefined
@@ -70,7 +70,7 @@ export async function restrict(
 async function findForeign(
   root: string,
   owner: number,
-  visit: (path: string, found: Stats) => Promise<void>,
+  visit: (path: string, found: FileStats) => Promise<void>,
 ): Promise<ForeignEntry | undefined> {
   const pending = (await readdir(root)).filter(isOwnEntry)
   for (const name of pending) {
@@ -79,7 +79,7 @@ async function findForeign(
       const found = await lstat(path)
       if (found.uid !== owner && found.uid !== 0) return { name, uid: found.uid }
       await visit(path, found)
-      if (found.isDirectory())
+      if (hasType(found, 'directory'))
         pushAll(
           pending,
           (await readdir(path)).map((child) => join(name, child)),

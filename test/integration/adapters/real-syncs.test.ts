@@ -9,39 +9,30 @@ import { relative } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { joinEnsemble } from 'embedded-coord'
 import { build } from 'esbuild'
-import type { DiskThread } from '../../../adapters/storage-file/disk-thread.ts'
 import { FileStore } from '../../../adapters/storage-file/file-store.ts'
 import { rewriteSegment } from '../../../adapters/storage-file/segment.ts'
 import { lock } from '../../../adapters/storage-shared/lock.ts'
-import { replaced } from '../../support/system-faults.ts'
+import { failing, replaced } from '../../support/system-faults.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
-type FilesModule = typeof import('../../../adapters/storage-file/files.ts') & { readonly DiskThread: typeof DiskThread }
+type FilesModule = typeof import('../../../adapters/storage-file/files.ts')
 
 const MiB = 2 ** 20
 let imports = 0
 
-/** Whether each durable write would also be synced if the disk thread performed it. */
-let threadSyncs: boolean[] = []
-
-/** Imports a new copy, because the module reads the platform and `fs` when it loads. */
+/** Imports a new copy, because the module reads the platform when it loads. */
 async function importFiles(platform: string = process.platform): Promise<FilesModule> {
-  const contents = `export * from './files.ts'; export * from './disk-thread.ts'; export const copy = ${++imports}`
+  const contents = `export * from './files.ts'; export const copy = ${++imports}`
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: 'adapters/storage-file' },
     define: { 'process.platform': JSON.stringify(platform) },
     bundle: true,
     format: 'esm',
     platform: 'node',
+    target: 'node20.19',
     write: false,
   })
-  const copy: FilesModule = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0]?.text ?? '')}`)
-  // A busy machine would move writes to the thread, which the trace cannot see.
-  copy.DiskThread.prototype.write = ({ syncs, inPool }) => {
-    threadSyncs.push(syncs)
-    return inPool()
-  }
-  return copy
+  return import(`data:text/javascript,${encodeURIComponent(outputFiles[0]?.text ?? '')}`)
 }
 
 /** Records each completed write, sync and rename below `root`. The real calls still run. */
@@ -66,10 +57,13 @@ function traceCalls(root: string, calls: string[]): Disposable[] {
     note(flags & fs.constants.O_DSYNC ? 'dsync' : 'write', path)
   }
   return [
+    // Disable the probe of the thread pool, because the trace cannot see the calls of a disk thread.
+    failing(fs, 'openSync', 'ENOENT', '/dev/zero'),
     after('open', ([path, flags], fd) => opened.set(fd, { path, flags: Number(flags) })),
     after('write', onWrite),
     after('writev', onWrite),
     after('fdatasync', ([fd]) => note('sync', opened.get(fd)?.path)),
+    after('fsync', ([fd]) => note('sync', opened.get(fd)?.path)),
     replaced(promises, 'rename', (original) => async (from, to) => {
       await original(from, to)
       note('rename', from)
@@ -94,7 +88,6 @@ describe('the real sync calls', () => {
 
   beforeEach(() => {
     calls = []
-    threadSyncs = []
     patches = traceCalls(folder.path, calls)
   })
 
@@ -155,7 +148,7 @@ describe('the real sync calls', () => {
     fs.writeFileSync(folder.at('log'), '')
     const file = await new (await importFiles('darwin')).NodeFiles(folder.path).open('log', 'durable')
     await file.write([new Uint8Array(1)], 0)
-    assert.deepEqual([calls, threadSyncs], [['write log', 'sync log'], [true]])
+    assert.deepEqual(calls, ['write log', 'sync log'])
     await file.close()
   })
 

@@ -71,9 +71,9 @@ describe('store directory protection', () => {
 
   it('syncs the entry of every directory that it creates', async () => {
     const synced: unknown[] = []
-    using _ = replaced(fs.promises, 'open', (open) => (path, flags) => {
+    using _ = replaced(fs, 'open', (open) => (path, ...rest) => {
       synced.push(path)
-      return open(path, flags)
+      return open(path, ...rest)
     })
     await createStoreDirectory(folder.at('a', 'b', 'store'), true)
     assert.deepEqual(synced, [folder.path, folder.at('a'), folder.at('a', 'b')])

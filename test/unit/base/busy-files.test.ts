@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { removeFile, renameFile, renameFileSync } from '../../../lib/base/busy-files.ts'
 
 describe('renaming or removing a busy file', () => {
-  const { rename, rm } = promises
+  const { rename, unlink } = promises
   const { renameSync } = fs
   const platform = Object.getOwnPropertyDescriptor(process, 'platform') as PropertyDescriptor
   let calls = 0
@@ -18,14 +18,14 @@ describe('renaming or removing a busy file', () => {
       if (calls <= times) throw Object.assign(new Error(code), { code })
     }
     promises.rename = async () => act()
-    promises.rm = async () => act()
+    promises.unlink = async () => act()
     fs.renameSync = act
     syncBuiltinESMExports()
   }
 
   afterEach(() => {
     Object.defineProperty(process, 'platform', platform)
-    Object.assign(promises, { rename, rm })
+    Object.assign(promises, { rename, unlink })
     fs.renameSync = renameSync
     syncBuiltinESMExports()
   })

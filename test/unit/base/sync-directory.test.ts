@@ -1,12 +1,14 @@
 /** Directory fsync: "unsupported" is tolerated and every other error is reported, by each caller. */
 import assert from 'node:assert/strict'
-import { type FileHandle, open, readFile } from 'node:fs/promises'
+import fs from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { mock } from 'node:test'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { isWindows } from '../../../lib/base/platform.ts'
 import { syncDirectory } from '../../../lib/base/sync-directory.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { fetchSnapshot } from '../../../lib/operator/fetch-snapshot.ts'
+import { systemError } from '../../support/system-faults.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
 describe('directory fsync', () => {
@@ -18,15 +20,11 @@ describe('directory fsync', () => {
   afterEach(() => mock.restoreAll())
 
   /** Makes fsync fail with `code` for directories only. */
-  async function failWith(code: string): Promise<void> {
-    const handle = await open(folder.path)
-    await handle.close()
-    const prototype: FileHandle = Object.getPrototypeOf(handle)
-    const sync = Reflect.get(prototype, 'sync')
-    mock.method(prototype, 'sync', async function (this: FileHandle) {
-      if ((await this.stat()).isDirectory()) throw Object.assign(new Error(`${code}: fsync`), { code })
-      await sync.call(this)
-    })
+  function failWith(code: string): void {
+    const { fsync } = fs
+    mock.method(fs, 'fsync', (fd: number, done: (error: Error | null) => void) =>
+      fs.fstatSync(fd).isDirectory() ? done(systemError(code)) : fsync(fd, done),
+    )
   }
 
   async function prepareRemoteExport(): Promise<() => Promise<unknown>> {
@@ -39,7 +37,7 @@ describe('directory fsync', () => {
 
   for (const code of ['EINVAL', 'ENOTSUP']) {
     it(`is skipped if the file system reports ${code}`, async () => {
-      await failWith(code)
+      failWith(code)
       await using coord = await joinEnsemble({ storage: new FileStorage(folder.at('store')) })
       assert.equal(await coord.create('/a'), '/a')
       assert.ok((await coord.exportSnapshot(folder.at('snapshot'))).bytes > 0)
@@ -47,7 +45,7 @@ describe('directory fsync', () => {
   }
 
   it('propagates an I/O error to FileStorage.open()', async () => {
-    await failWith('EIO')
+    failWith('EIO')
     const storage = new FileStorage(folder.at('store'))
     await assert.rejects(storage.open(), { code: 'COORD_STORE_FAILED', message: /EIO/ })
     await storage.close()
@@ -56,7 +54,7 @@ describe('directory fsync', () => {
   it('propagates an I/O error to local and remote snapshot exports', async () => {
     const fetchRemote = await prepareRemoteExport()
     await using coord = await joinEnsemble()
-    await failWith('EIO')
+    failWith('EIO')
     const failure = { code: 'COORD_SNAPSHOT_FAILED', message: /EIO/ }
     await assert.rejects(coord.exportSnapshot(folder.at('snapshot')), failure)
     await assert.rejects(fetchRemote(), failure)

@@ -1,40 +1,36 @@
 /**
- * Usage: `DIRECTORY`. A durable write succeeds while the thread pool looks busy. Deno does not share file descriptors
- * between threads, so the write must stay in the pool there. Built from the sources, because the package does not
- * export the disk thread.
+ * Usage: `DIRECTORY`. A store works while the thread pool looks busy. Deno does not share file descriptors between
+ * threads, so the operations must stay in the pool there. Built from the sources, because the package does not export
+ * the probe.
  */
 import assert from 'node:assert/strict'
-import { openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
+import { FileStorage } from '../../../../adapters/storage-file/index.ts'
+import { isPoolBusy, probePool } from '../../../../lib/base/thread-pool.ts'
 
-let finishPoolWrite = (): void => {}
-const poolWrite = new Promise<void>((resolve) => {
-  finishPoolWrite = resolve
-})
+const directory = join(process.argv[2] as string, 'store')
 
-// The module captures these timers when it loads. They fire before any I/O completes, so every probe finds the pool
-// busy.
-const { setTimeout, setImmediate } = globalThis
-/** Three probes switch the store to its thread, and each probe uses three timers. */
-const instantTimers = 9
-let timerCount = 0
-function instantTimer(callback: () => void): void {
-  timerCount += 1
-  if (timerCount === instantTimers) setImmediate(finishPoolWrite)
-  if (timerCount <= instantTimers) callback()
-  else setTimeout(callback, 5)
+async function count(): Promise<number> {
+  const storage = new FileStorage(directory)
+  const next = ((await storage.open()).values.get('count')?.[0] ?? 0) + 1
+  await storage.commit({ values: new Map([['count', Uint8Array.of(next)]]) })
+  await storage.close()
+  return next
 }
-Object.assign(globalThis, { setTimeout: instantTimer, setImmediate: instantTimer })
-const { DiskThread } = await import('../../../../adapters/storage-file/disk-thread.ts')
-Object.assign(globalThis, { setTimeout, setImmediate })
 
-const file = join(process.argv[2] as string, 'segment')
-const fd = openSync(file, 'w')
-const bytes = Buffer.from('entry')
-const thread = new DiskThread()
-const inPool = (): Promise<void> => poolWrite.then(() => void writeSync(fd, bytes, 0, bytes.length, 0))
-await thread.write({ fd, parts: [bytes], position: 0, syncs: true, inPool })
-await thread.settled()
-assert.equal(thread.isPreferred, !('Deno' in globalThis))
-assert.equal(readFileSync(file, 'utf8'), 'entry')
+assert.equal(await count(), 1)
+// The probe must recognize an idle pool, although a loaded machine can mislead it for a while.
+const isFree = (): Promise<boolean> =>
+  probePool(
+    () => true,
+    () => false,
+  )
+while (!('Deno' in globalThis || (await isFree()))) await new Promise((resolve) => setTimeout(resolve, 100))
+
+// From now on, no probe sees the pool's answer.
+const { load } = Atomics
+Atomics.load = ((array: Int32Array, index: number) => (array instanceof Int32Array ? -1 : load(array, index))) as never
+assert.equal(await count(), 2)
+assert.equal(await count(), 3)
+assert.equal(isPoolBusy(), !('Deno' in globalThis))
 console.log('ok')
