@@ -35,7 +35,9 @@ export class ExactlyOnceWrites<T extends Numberable> {
   readonly #submit: (request: TreeRequest) => void
   /** The writes that were sent but not applied yet, by cxid. Includes writes whose calls were cancelled. */
   #unanswered = new IdQueue<UnansweredWrite<T>>()
-  #nextCxid = 1
+  #nextCxid: number
+  /** Whether `#nextCxid` is known. For a session that the member numbers, only the attachment reveals it. */
+  #isNumberKnown: boolean
   /**
    * The highest cxid for which the client has received the reply. Members may discard cached results up to this cxid.
    */
@@ -49,12 +51,19 @@ export class ExactlyOnceWrites<T extends Numberable> {
   constructor(answeredThrough: number | undefined, submit: (request: TreeRequest) => void) {
     this.areNumberedByOwner = answeredThrough !== undefined
     this.#answeredThrough = answeredThrough ?? 0
+    this.#nextCxid = this.#answeredThrough + 1
+    this.#isNumberKnown = this.areNumberedByOwner
     this.#submit = submit
   }
 
   /** The cxid of the next write. */
   get nextCxid(): number {
     return this.#nextCxid
+  }
+
+  /** The cxid of the last write that was sent, here or before the session moved. Infinite if it is not known yet. */
+  get sentThrough(): number {
+    return this.#isNumberKnown ? this.#nextCxid - 1 : Number.POSITIVE_INFINITY
   }
 
   /**
@@ -66,6 +75,7 @@ export class ExactlyOnceWrites<T extends Numberable> {
     if (this.#answeredThrough >= nextCxid)
       return `the ensemble has lost writes that this session had completed: write ${this.#answeredThrough} was acknowledged, but the log ends at write ${nextCxid - 1}`
     this.#nextCxid = this.#answeredThrough + 1
+    this.#isNumberKnown = true
     return undefined
   }
 

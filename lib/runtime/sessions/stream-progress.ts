@@ -4,12 +4,13 @@
  * only with the stream's own events.
  *
  * One notification applies to all of a session's streams. No notifications are sent while the log does not advance.
+ * A remote session with only watches learns its position from every frame, so it is notified only in urgent rounds.
  */
 import { queueMicrotask } from '../../base/ambient.ts'
 import { CoalescedTask } from '../../base/coalesced-task.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-/** A session that has open streams. */
+/** A session that has open streams or watches. */
 export interface ProgressReporter {
   reportProgress(): void
 }
@@ -61,6 +62,10 @@ export class PromptProgress {
 export class StreamProgress {
   readonly #clock: Pick<Clock, 'now' | 'defer' | 'setTimer'>
   readonly #reporters = new Set<ProgressReporter>()
+  /** The remote sessions that have set watches. */
+  readonly #watchers = new Set<ProgressReporter>()
+  /** Whether the next round includes `#watchers`. */
+  #isUrgent = false
   readonly #nextTurn: CoalescedTask
   /** The sessions that the current round has not notified yet. */
   #remaining: ProgressReporter[] = []
@@ -82,7 +87,19 @@ export class StreamProgress {
 
   delete(reporter: ProgressReporter): void {
     this.#reporters.delete(reporter)
-    if (this.#reporters.size === 0) this.#cancelTimer()
+    if (this.#isIdle) this.#cancelTimer()
+  }
+
+  addWatcher(reporter: ProgressReporter): void {
+    this.#watchers.add(reporter)
+  }
+
+  deleteWatcher(reporter: ProgressReporter): void {
+    if (this.#watchers.delete(reporter) && this.#isIdle) this.#cancelTimer()
+  }
+
+  get #isIdle(): boolean {
+    return this.#reporters.size === 0 && !(this.#isUrgent && this.#watchers.size > 0)
   }
 
   /** Creates the scheduler of a session's immediate notifications. */
@@ -96,15 +113,16 @@ export class StreamProgress {
   }
 
   /**
-   * Starts a round of notifications as soon as possible. Called when the history of recent changes is being overwritten
-   * quickly, because the clients' positions would soon be too old to resume from.
+   * Starts a round of notifications as soon as possible. Called when the clients' positions would soon be too old to
+   * resume from, because the recent changes are being overwritten quickly, or a checkpoint is about to replace them.
    */
   expedite(): void {
+    this.#isUrgent = this.#watchers.size > 0
     this.#startRoundIn(0)
   }
 
   #startRoundIn(delayMs: number): void {
-    if (this.#reporters.size === 0) return
+    if (this.#isIdle) return
     const now = this.#clock.now()
     const dueAt = Math.max(now + delayMs, this.#notBefore)
     if (dueAt >= this.#dueAt) return
@@ -122,8 +140,9 @@ export class StreamProgress {
   #startRound(): void {
     this.#cancelTimer()
     // Start with the sessions that the previous round did not get to notify, so that no session starves.
-    this.#remaining = [...new Set([...this.#remaining, ...this.#reporters])]
-    const { size } = this.#reporters
+    this.#remaining = [...new Set([...this.#remaining, ...this.#reporters, ...(this.#isUrgent ? this.#watchers : [])])]
+    this.#isUrgent = false
+    const size = this.#remaining.length
     if (size > unspacedReportsMax) this.#notBefore = this.#clock.now() + size / reportsPerMs
     this.#continueRound()
   }

@@ -42,6 +42,7 @@ export class CheckpointPolicy {
   #entries = 0
   #bytes: number
   #isOverdue = false
+  #isPaused = false
 
   /** `member` seeds the jitter and must differ between members. `logBytes` is the size of the existing log. */
   constructor(limits: CheckpointLimits, member: string, logBytes = 0) {
@@ -64,6 +65,11 @@ export class CheckpointPolicy {
     this.#isOverdue = true
   }
 
+  /** From now on, only `demand` makes a checkpoint due. */
+  pause(): void {
+    this.#isPaused = true
+  }
+
   /**
    * Whether a checkpoint is due.
    * @param records The number of records that the checkpoint would contain.
@@ -72,7 +78,7 @@ export class CheckpointPolicy {
    */
   isDue(records: number, bytes: number, isQuiet: boolean = false): boolean {
     const { checkpointEntries, checkpointBytes, checkpointShare, checkpointQuietShare } = this.#limits
-    if (this.#isOverdue) return true
+    if (this.#isOverdue || this.#isPaused) return this.#isOverdue
     const share = isQuiet ? this.#share * checkpointQuietShare : this.#share
     return (
       this.#entries >= share * Math.max(checkpointEntries, records * checkpointShare) ||

@@ -4,6 +4,7 @@ import { SharedLimit } from '../../../lib/base/shared-limit.ts'
 import { WatchTable } from '../../../lib/core/tree/watch-table.ts'
 import type { ReadOperation } from '../../../lib/ports/session-link.ts'
 import { SessionReads } from '../../../lib/runtime/sessions/session-reads.ts'
+import { StreamProgress } from '../../../lib/runtime/sessions/stream-progress.ts'
 import { alice, bob, create, Fixture } from '../core/tree/fixture.ts'
 
 const none = { data: [], exists: [], children: [], persistent: [], 'persistent-recursive': [] }
@@ -32,10 +33,10 @@ const kinds: Readonly<Record<string, (index: number) => ReadOperation>> = {
 describe('the memory budget for watches', () => {
   const fixture = new Fixture()
   const watches = new WatchTable()
-  const streams = { open: (request: object) => ({ request, close() {} }), progress: new Set() }
+  const streams = { open: (request: object) => ({ request, close() {} }), progress: new StreamProgress({} as never) }
   const host = { replica: { state: fixture.state }, watches, streams, readScheduler: { note() {} } }
   const reader = (id: typeof alice, memory: SharedLimit): SessionReads => {
-    const session = { id, identities: [], options: { memory }, notify() {} }
+    const session = { id, identities: [], options: { memory }, deliverEvent() {} }
     return new SessionReads(session, () => {}, host as never, 100_000)
   }
 

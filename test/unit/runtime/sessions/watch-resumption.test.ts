@@ -17,9 +17,7 @@ function reader(watchesMax = 100_000) {
     id: alice,
     identities: [],
     options: {},
-    notify: (fired: { readonly event: WatchEvent }): void => {
-      if (!reads.holds(fired as never)) told.push(`${fired.event.type} ${fired.event.path}`)
-    },
+    deliverEvent: ({ event }: { readonly event: WatchEvent }): void => void told.push(`${event.type} ${event.path}`),
   }
   const host = { replica: { state: fixture.state }, watches, readScheduler: { note: () => {} } }
   const reads: SessionReads = new SessionReads(session, () => {}, host as never, watchesMax)
@@ -27,7 +25,8 @@ function reader(watchesMax = 100_000) {
   const seen = fixture.state.lastZxid
   const change = (path: string): void => {
     const { changes } = fixture.apply(fixture.writeRequest(setData(path, 'x')))
-    for (const fired of watches.trigger(changes, fixture.state.lastZxid)) session.notify(fired)
+    for (const fired of watches.trigger(changes, fixture.state.lastZxid))
+      if (!reads.holds(fired)) session.deliverEvent(fired)
   }
   return {
     read: { type: 'resumeWatches', seen, watched: { ...noWatches, data: paths } } as const,
