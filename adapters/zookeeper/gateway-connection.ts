@@ -16,6 +16,7 @@ import { numbered } from '../../lib/api/session-calls.ts'
 import { errorCodes } from '../../lib/base/errors.ts'
 import type { Share } from '../../lib/base/shared-limit.ts'
 import { zxidZero } from '../../lib/base/zxid.ts'
+import { drainMaxMsOf } from '../../lib/ports/client-silence.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
 import type { Hosting } from '../../lib/ports/hosting.ts'
 import type { CallResult, Identity, SessionItem, SessionLink, WatchEvent } from '../../lib/ports/session-link.ts'
@@ -183,6 +184,7 @@ export class GatewayConnection {
   #isAtEnd = false
   /** Whether the client has closed its side of the connection. */
   #isHalfClosed = false
+  #drained: Promise<void> | undefined
 
   constructor(socket: Socket, context: ConnectionContext) {
     this.#socket = socket
@@ -245,6 +247,25 @@ export class GatewayConnection {
     this.#memory.close()
     this.#socket.destroy()
     this.#context.ended(this)
+  }
+
+  /** Reads no further requests, and closes the connection after replying to the outstanding requests. Idempotent. */
+  drain(): Promise<void> {
+    this.#drained ??= new Promise((resolve) => {
+      const timer = this.#context.hosting.clock.setTimer(drainMaxMsOf(this.#link?.timeoutMs ?? 0), () => this.end())
+      this.#socket.once('close', () => {
+        timer.cancel()
+        resolve()
+      })
+      const last = this.#outstanding.get(this.#lastCall)
+      if (last !== undefined) {
+        this.#outstanding.set(this.#lastCall, { ...last, isLast: true })
+        this.#barrier = this.#lastCall
+        this.#pause()
+      } else if (this.#phase === 'open' && this.#packets.length > 0) this.#finish()
+      else this.end()
+    })
+    return this.#drained
   }
 
   #onData(chunk: Buffer): void {

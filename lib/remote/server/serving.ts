@@ -3,7 +3,7 @@ import type { Hosting } from '../../ports/hosting.ts'
 import { windowWeightMax } from '../protocol/weight.ts'
 
 export type ClientHosting = Pick<Hosting, 'door' | 'clock' | 'lastZxid' | 'serving'> &
-  Partial<Pick<Hosting, 'lostBy' | 'hasNode'>>
+  Partial<Pick<Hosting, 'lostBy' | 'hasNode' | 'drainables'>>
 
 const MiB = 1024 * 1024
 

@@ -1,2 +1,0 @@
-export function initialize(namesByFile: Record<string, string[]>): void
-export function withSetters(source: string, path: string): string
