@@ -13,7 +13,7 @@
 import type { MemberId } from '../core/zab/configuration.ts'
 import { decode, encode } from './cbor.ts'
 import { memberId } from './log.ts'
-import { bytes, copied, natural, oneOf, optional, type Schema, struct, text, union } from './schema.ts'
+import { bytes, copied, cutText, natural, oneOf, optional, type Schema, struct, text, union } from './schema.ts'
 
 /** The maximum size of a frame from an unauthenticated peer. */
 export const handshakeBytesMax = 4096
@@ -82,7 +82,7 @@ const frame: Schema<HandshakeFrame> = union<HandshakeFrame, 'type'>('type', {
   hello: struct<Greeting>(introduction),
   welcome: struct<Greeting & Proof>({ ...introduction, proof: copied(secretsMax * proofBytes), release }),
   proof: struct<Proof>({ proof: bytes(64), release }),
-  reject: struct<{ rejection: Rejection; reason: string }>({ rejection: oneOf(rejections), reason: text(1024) }),
+  reject: struct<{ rejection: Rejection; reason: string }>({ rejection: oneOf(rejections), reason: cutText(1024) }),
 })
 
 export const encodeHandshake = (value: HandshakeFrame): Uint8Array => encode(frame, value)

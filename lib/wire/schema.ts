@@ -57,6 +57,11 @@ export function text(lengthMax: number): Schema<string> {
   }
 }
 
+/** A message for people. A longer message is cut, because the reader would reject it. */
+export function cutText(lengthMax: number): Schema<string> {
+  return { ...text(lengthMax), write: (writer, value) => writer.text(value.slice(0, lengthMax).toWellFormed()) }
+}
+
 export function bytes(lengthMax: number): Schema<Uint8Array> {
   return {
     write: (writer, value) => writer.bytes(value),

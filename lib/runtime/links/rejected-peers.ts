@@ -24,6 +24,7 @@ const texts: Partial<Record<LinkRejection, (reason: string) => string>> = {
   twin: (reason) => `${reason}. Stop the duplicate process, and restart it with an empty store and a unique name`,
   certificate: (reason) => `${reason}. Give each member a certificate for its own name`,
   protocol: (reason) => `${reason}. The peer does not appear to be a member`,
+  size: (reason) => `${reason}, so it was not sent. This is a bug in embedded-coord: please report it`,
 }
 
 export class RejectedPeers {

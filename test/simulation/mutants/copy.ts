@@ -19,6 +19,7 @@ const parts = [
   'test/simulation/swarm',
   'test/support/bare.ts',
   'test/support/reduced.ts',
+  'test/support/thresholds',
   'test/unit/core/tree/digest.ts',
   'test/unit/core/tree/model.ts',
   'test/unit/core/tree/state.ts',

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { seedsToRun } from '../../support/seeds.ts'
+import { thresholdsOf } from '../../support/thresholds/index.ts'
 import { isLinearizable, type KeyCall, type RecordedCall } from './key-history.ts'
 import { keyValue } from './key-value.ts'
 import { runSeed } from './world.ts'
@@ -11,7 +12,11 @@ import { runSeed } from './world.ts'
 const seeds = seedsToRun(2)
 
 describe('a key-value store under random faults', () => {
-  for (const seed of seeds) it(`has a linearizable history (seed ${seed})`, () => runSeed(seed, [keyValue]))
+  for (const seed of seeds)
+    it(`has a linearizable history (seed ${seed})`, async () => {
+      using _thresholds = thresholdsOf(seed)
+      await runSeed(seed, [keyValue])
+    })
 })
 
 describe('the linearizability checker for keys', () => {

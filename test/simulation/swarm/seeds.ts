@@ -1,3 +1,5 @@
+import { thresholdsOf } from '../../support/thresholds/index.ts'
+import { childJobs } from './child-jobs.ts'
 import type { WorkloadFactory } from './workload.ts'
 import { workloads } from './workloads.ts'
 
@@ -11,7 +13,14 @@ export function testSeeds(run: Run, start: number, seeds: number): void {
     const pair = chosen ?? [names[seed % names.length] as string, names[(seed * 3 + 1) % names.length] as string]
     const distinct = [...new Set(pair)]
     const factories = distinct.map((name) => workloads[name] as WorkloadFactory)
-    it(`workloads keep their guarantees under random faults: ${distinct.join(', ')} (seed ${seed})`, () =>
-      run(seed, factories))
+    it(`workloads keep their guarantees under random faults: ${distinct.join(', ')} (seed ${seed})`, async () => {
+      using _thresholds = thresholdsOf(seed)
+      await run(seed, factories)
+    })
+    if (chosen !== undefined || seed % 4 !== 1) continue
+    it(`child jobs finish under random faults, with small thresholds (seed ${seed})`, async () => {
+      using _thresholds = thresholdsOf(seed)
+      await run(seed, [childJobs])
+    })
   }
 }

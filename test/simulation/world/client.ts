@@ -10,9 +10,6 @@ import type { Recorder } from './recorder.ts'
 
 type Api = Client<Uint8Array> | Session<Uint8Array>
 
-/** An ACL that grants `permissions` to everyone. */
-const everybody = (permissions: string): AclEntry[] => [{ scheme: 'world', id: 'anyone', permissions }]
-
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 export class WorldClient {
@@ -131,7 +128,7 @@ export class WorldClient {
     switch (operation.do) {
       case 'create': {
         const { path, mode, parents, permissions, ttlMs } = operation
-        const acl = permissions === undefined ? undefined : everybody(permissions)
+        const acl = permissions === undefined ? undefined : this.#acl(permissions)
         const options = { mode, parents, acl, ttlMs, signal }
         const made = await recorder.perform(() => api.createWithStat(path, this.#value(), options))
         if (made !== undefined) this.#onMade(made.path, mode, made.stat.czxid)
@@ -158,7 +155,7 @@ export class WorldClient {
       case 'read':
         return this.#read(api, operation, signal)
       case 'setAcl':
-        await recorder.perform(() => api.setAcl(operation.path, everybody(operation.permissions), { signal }))
+        await recorder.perform(() => api.setAcl(operation.path, this.#acl(operation.permissions), { signal }))
         return
       case 'getAcl':
         await recorder.perform(() => api.getAcl(operation.path, { signal }))
@@ -228,6 +225,13 @@ export class WorldClient {
     )
     const version = (found as { stat?: { version: number } } | undefined)?.stat?.version
     if (version !== undefined) this.#versions.set(path, version)
+  }
+
+  /** An ACL that grants `permissions` to everyone. Its further entries match no client. */
+  #acl(permissions: string): AclEntry[] {
+    const length = (this.#plan.aclEntries ?? 1) - 1
+    const others = Array.from({ length }, (_, n) => ({ scheme: 'digest', id: `читатель${n}:hash`, permissions: 'r' }))
+    return [{ scheme: 'world', id: 'anyone', permissions }, ...others]
   }
 
   /** A unique value. */

@@ -17,11 +17,13 @@ export interface Plan {
   readonly restMs?: number
   /** Whether the plan has no faults or takeovers and meets the network requirements, so that G17 applies. */
   readonly isHealthy?: boolean
+  /** Whether the seed chooses small values for the library's thresholds (test/support/thresholds). */
+  readonly hasSmallThresholds?: boolean
   readonly faults: readonly Fault[]
   readonly clients: readonly ClientPlan[]
   readonly holders: readonly HolderPlan[]
   readonly watchers?: readonly WatcherPlan[]
-  readonly recipes?: readonly RecipePlan[]
+  readonly recipes?: readonly RecipePlan[] | undefined
 }
 
 /** A watcher of a path or subtree, started in each process of a machine. */
@@ -75,7 +77,7 @@ export interface EnsemblePlan {
     /** Per-turn limits on the entries delivered and the log bytes sent. */
     readonly slice?: Slice
     readonly frameBytesMax?: number
-    readonly counterLast?: number
+    readonly counterLast?: number | undefined
     readonly windowChanges?: number
     /** The maximum number of bytes buffered for a slow peer. */
     readonly bufferedBytesMax?: number
@@ -137,6 +139,8 @@ export interface ClientPlan {
   readonly sessionTimeoutMs: number | null
   /** The minimum length of written values. By default they are not padded. */
   readonly valueBytes?: number
+  /** The length of the ACLs that the client sets. By default they have one entry. */
+  readonly aclEntries?: number
   /** The time limit for closing the session in a `reopen` operation. */
   readonly closeTimeoutMs?: number
   readonly operations: readonly Operation[]

@@ -8,6 +8,7 @@ import { Operator } from '../../../lib/operator/index.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
+import { childJobs } from '../swarm/child-jobs.ts'
 import { isExpected, type Life, tolerate, type Workload } from '../swarm/workload.ts'
 import { workloads } from '../swarm/workloads.ts'
 import type { Entry } from './history.ts'
@@ -78,7 +79,7 @@ export class Recipe implements OperatedWorld {
     this.#recorder = recorder
     this.#machines = machines.slice(0, count)
     this.#name = name
-    const factory = name === 'protectedJobs' ? protectedJobs : (workloads[name] ?? operatedWorkloads[name])
+    const factory = { ...workloads, ...operatedWorkloads, protectedJobs, childJobs }[name]
     if (factory === undefined) throw new Error(`there is no workload ${name}`)
     // Many loops of a workload may listen to this signal.
     setMaxListeners(0, this.#ending.signal)

@@ -8,6 +8,7 @@ import { operatedWorkloads } from './operators/index.ts'
 import type { ClientPlan, Fault, FaultKind, HolderPlan, Operation, Plan, WatcherPlan } from './plan.ts'
 import { strays } from './strays.ts'
 import { drawFault, planOf, recipeNames } from './swarm.ts'
+import { thresholds } from './thresholds.ts'
 
 export type Scenario = (seed: number) => Plan
 
@@ -412,7 +413,9 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   deploys,
   strays,
   machines,
+  thresholds,
 }
 
-/** The plans of `npm run world`. Most are random; the rest have faults that random ones must not be combined with. */
-export const mixed: Scenario = (seed) => (({ 6: machines, 7: strays })[seed % 8] ?? planOf)(seed)
+/** The plans of `npm run world`. One in four has small thresholds, and one in four has faults that random ones must not be combined with. */
+export const mixed: Scenario = (seed) =>
+  (({ 3: thresholds, 5: thresholds, 6: machines, 7: strays })[seed % 8] ?? planOf)(seed)

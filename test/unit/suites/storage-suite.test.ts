@@ -100,7 +100,7 @@ const mutants: [what: string, killer: string, mutate: (sound: Storage) => Partia
   [
     'a store without a lock',
     'a store that is in use rejects open with COORD_STORE_LOCKED (needs fixture.rival)',
-    () => ({}),
+    (sound) => ({ open: () => sound.open().catch(() => ({ values: new Map(), checkpoint: undefined, records: [] })) }),
   ],
   [
     'a close() that does not wait for pending commits',

@@ -17,6 +17,17 @@ const decode = <T>(schema: Schema<T>, bytes: Uint8Array): T => schema.read(new J
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 describe('the jute codec', () => {
+  it("wraps a busy parent's cversion around, as ZooKeeper does", () => {
+    const zxids = { czxid: 1n, mzxid: 1n, pzxid: 1n, ephemeralOwner: 0n }
+    const stat = { ...zxids, ctime: 0, mtime: 0, version: 0, aversion: 0, dataLength: 0, numChildren: 0 }
+    const wrapped = [2 ** 31 - 1, 2 ** 31, 2 ** 32 + 5].map((cversion) => {
+      const writer = new JuteWriter()
+      records.statRecord.write(writer, { ...stat, cversion })
+      return records.statRecord.read(new JuteReader(writer.finish())).cversion
+    })
+    assert.deepEqual(wrapped, [2 ** 31 - 1, -(2 ** 31), 5])
+  })
+
   it('produces the same bytes as ZooKeeper', () => {
     const connect = {
       protocolVersion: 0,

@@ -14,6 +14,7 @@ import { type SessionId, sessionIdFrom } from '../../../../lib/core/tree/session
 import { Random } from '../../../../lib/testing/random.ts'
 import { encodeRecords, readRecords } from '../../../../lib/wire/stored.ts'
 import { firstSeed } from '../../../support/seeds.ts'
+import { thresholdsOf } from '../../../support/thresholds/index.ts'
 import { bytes, passwordHash } from '../tree/fixture.ts'
 
 const root = '/jobs/mails'
@@ -48,6 +49,7 @@ const longestName = 'n'.repeat(0x4000 - 40 - root.length)
 class Walk {
   /** The feature level of the next entries. */
   level: number
+  hasSmallThresholds = false
   /** A hash of every result and change, including data and ACLs. */
   readonly transcript = createHash('sha256')
   readonly #random: Random
@@ -167,7 +169,18 @@ class Walk {
         () => this.#cancelHostile(),
       )
     this.#random.pick(steps)()
+    if (this.hasSmallThresholds) this.#finishDispatching()
     this.#check()
+  }
+
+  /** Applies the entries that the leader proposes while a dispatcher has more work than one entry may do. */
+  #finishDispatching(): void {
+    const { jobs } = (this.#replicas[0] as ReplicatedState).deciders
+    for (let entries = 0; jobs.nextDueAt <= this.#clockMs; entries += 1) {
+      assert.ok(entries < 1000, 'the dispatcher is due forever')
+      this.#checkStarts()
+      this.#look()
+    }
   }
 
   #submit(): void {
@@ -520,7 +533,10 @@ describe('the job dispatcher @slow', () => {
     let done = 0
     let given = 0
     for (let seed = first; seed < first + walks; seed += 1) {
+      // Half of the walks at each level have small thresholds.
+      using thresholds = thresholdsOf(seed >> 1)
       const walk = new Walk(seed, seed % 2 === 0 ? 4 : 5)
+      walk.hasSmallThresholds = thresholds !== undefined
       try {
         for (let step = 0; step < 500; step += 1) {
           if (step === 80) walk.level = 5

@@ -8,6 +8,7 @@ import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { encodeRecords } from '../../../../lib/wire/stored.ts'
 import { decodeRecords } from '../../../support/records.ts'
 import { seedsToRun } from '../../../support/seeds.ts'
+import { thresholdsOf } from '../../../support/thresholds/index.ts'
 import { bytes, create, Fixture } from '../tree/fixture.ts'
 import { replayAtLevel } from './level-4-log.ts'
 import { walkLimits } from './limiter-walk.ts'
@@ -28,8 +29,10 @@ function grantedBy(fixture: Fixture, change: Partial<DecisionRequest<'limit'>>):
 describe('the rate limiter in the replicated state machine', () => {
   it('never exceeds a limit or denies an available permit, even on replicas restored from snapshots @slow', () => {
     const totals: Record<string, number> = {}
-    for (const seed of seeds)
+    for (const seed of seeds) {
+      using _thresholds = thresholdsOf(seed)
       for (const [kind, count] of Object.entries(walkLimits(seed, 200))) totals[kind] = (totals[kind] ?? 0) + count
+    }
     for (const [kind, count] of Object.entries(totals)) assert.ok(count > 30, `${kind}: ${count}`)
   })
 

@@ -122,6 +122,35 @@ function withSend(transport: Transport, tell: (frame: Uint8Array) => void): Tran
 }
 
 describe('PeerLinks', () => {
+  test('does not send a message that the peer would reject for its size, and warns @slow', async (around) => {
+    const [a, b] = await around.beginLinked()
+    const record = { kind: 'node', path: '/a', packed: '', longData: new Uint8Array(2 ** 20), acl: undefined } as const
+    const chunkOf = (length: number) =>
+      ({ type: 'snapshotChunk', index: 0, records: Array(length).fill(record) }) as const
+    for (const length of [7, 8]) {
+      a.links.send('b' as MemberId, encodeMessage(chunkOf(length)))
+      a.links.flush()
+      await around.scheduler.advance(20)
+    }
+    assert.equal(b.messages.length, 1)
+    assert.match(a.warnings.join(), /a message of 838\d+ bytes exceeds the limit of 8388600 bytes, so it was not sent/)
+  })
+
+  test('cuts a reason that the peer would reject for its length', async (around) => {
+    const [a, b] = await around.beginLinked()
+    a.links.send(
+      'b' as MemberId,
+      encodeMessage({
+        type: 'membershipReply',
+        id: 1,
+        outcome: { code: undefined, reason: `x${'😀'.repeat(3000)}` },
+      }),
+    )
+    a.links.flush()
+    await around.scheduler.advance(20)
+    assert.equal(b.messages[0]?.type === 'membershipReply' && b.messages[0].outcome.reason.length, 4096)
+  })
+
   it('uses a separate abort signal per dial, and aborts all dials on close', async () => {
     const transport = new SilentTransport()
     const process = new VirtualProcess('a', new Scheduler(), { offsetMs: 0, rate: 1, timersFirst: false })

@@ -1,0 +1,2 @@
+export function initialize(namesByFile: Record<string, string[]>): void
+export function withSetters(source: string, path: string): string
