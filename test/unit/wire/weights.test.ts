@@ -1,10 +1,9 @@
 /** A field that a weight leaves out lets a batch or a snapshot chunk exceed the size of a frame. */
 import assert from 'node:assert/strict'
 import { weightOfRecord } from '../../../lib/core/tree/snapshot.ts'
-import { splitIntoChunks, weightOfRequest } from '../../../lib/core/zab/batch.ts'
+import { weightOfRequest } from '../../../lib/core/zab/batch.ts'
 import { encodeRequestChunk } from '../../../lib/wire/log.ts'
 import { encodeRecords } from '../../../lib/wire/stored.ts'
-import { create, Fixture } from '../core/tree/fixture.ts'
 import * as samples from './samples.ts'
 
 /** The fields whose values come from a fixed list. */
@@ -48,19 +47,6 @@ describe('a weight is at least a third of the encoded size @slow', () => {
     assert.deepEqual(
       unweighedFields(all, (record) => encodeRecords([record]), weightOfRecord),
       [],
-    )
-  })
-})
-
-describe('a chunk of requests', () => {
-  it('exceeds its size only if it has a single request', () => {
-    const fixture = new Fixture()
-    const requests = [900, 3000, 100, 100].map((length) =>
-      fixture.writeRequest(create('/a', { data: new Uint8Array(length) })),
-    )
-    assert.deepEqual(
-      splitIntoChunks(requests, 2000, () => 1).map((chunk) => chunk.requests.length),
-      [1, 1, 2],
     )
   })
 })

@@ -26,8 +26,8 @@ describe('splitting requests into batches (splitIntoChunks)', () => {
     )
   })
 
-  it('starts a new batch once the byte limit is reached', () => {
-    assert.deepEqual(sizes(splitIntoChunks([large, large, large, small], 1500, () => 1)), [2, 2])
+  it('starts a new batch before the byte limit is exceeded', () => {
+    assert.deepEqual(sizes(splitIntoChunks([large, large, large, small], 1500, () => 1)), [1, 1, 2])
   })
 
   it('starts a new batch before the limit on state changes is exceeded', () => {
