@@ -6,7 +6,7 @@ import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
 import { MemoryNetwork } from '../../../adapters/transport-memory/index.ts'
 import { webSocketTransport } from '../../../adapters/transport-websocket/index.ts'
-import type { JoinOptions } from '../../../lib/index.ts'
+import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import type { Storage, Transport } from '../../../lib/ports/index.ts'
 import { memoryStorage } from '../../../lib/testing/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -145,6 +145,15 @@ describe('an adapter that is passed to several joins', () => {
     finishListening()
     await retry.create('/a')
     await retry.create('/b')
+  })
+
+  test('a store is closed although closing the transport fails', async (world) => {
+    const storage = new FileStorage(world.folder())
+    const transport = new MemoryNetwork().transport('memory://a')
+    transport.close = () => Promise.reject(new Error('broken'))
+    const coord = await joinEnsemble({ storage, transport, peers: ['memory://a'] })
+    await assert.rejects(coord.close(), /broken/)
+    await world.join({ storage, transport: new MemoryNetwork().transport('memory://a'), peers: ['memory://a'] })
   })
 
   test('a custom store that members share gets one close() for each join, but none from a failed join', async (world) => {
