@@ -1,4 +1,4 @@
-/** Tracks the background deletion of waiter nodes whose create was aborted or had an unknown outcome. */
+/** Tracks the background deletion of waiter nodes whose create had an unknown outcome, or that an outage kept. */
 import type { RecipeSession } from '../common/context.ts'
 
 const cleanups = new WeakMap<RecipeSession, Promise<unknown>>()
