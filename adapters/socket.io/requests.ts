@@ -78,7 +78,7 @@ export class Requests {
    */
   follow(servers: GroupView<Buffer>): GroupView<Buffer> {
     this.#servers = servers
-    servers.on('joined', () => this.#checkAll()).on('left', () => this.#checkAll())
+    for (const event of ['joined', 'left', 'updated'] as const) servers.on(event, () => this.#checkAll())
     this.#checkAll()
     return servers
   }

@@ -3,12 +3,13 @@
 import { textOfError, warnOf } from '../../api/events/emit.ts'
 import { yieldIfNeeded } from '../../api/events/slices.ts'
 import type { DeleteOptions, ReadOptions, WatchListener } from '../../api/options/call-options.ts'
-import { checkOptions, namesOf } from '../../api/options/checks.ts'
+import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
 import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { abortError } from '../../api/results.ts'
 import type { Session } from '../../api/session.ts'
 import { toJsonText } from '../../api/values/json.ts'
 import { atMost } from '../../api/waiting/at-most.ts'
+import { withDeadline } from '../../api/waiting/waiting.ts'
 import { onAbort, whenAborted } from '../../base/aborts.ts'
 import { valueOfText } from '../../base/bytes.ts'
 import { CoordError, type ErrorCode, hasCode, ignoring } from '../../base/errors.ts'
@@ -57,6 +58,31 @@ export const handleOptions: readonly string[] = namesOf<HandleOptions>({ signal:
 export function signalOf(call: string, options: HandleOptions): AbortSignal | undefined {
   checkOptions(call, options, handleOptions)
   return options.signal
+}
+
+/** Options of a call that waits through outages. */
+export interface WaitOptions extends HandleOptions {
+  /** How long to wait before rejecting with `COORD_TIMEOUT`, in milliseconds. By default there is no timeout. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** The option names of {@link WaitOptions}, for `checkOptions`. */
+export const waitOptions: readonly string[] = namesOf<WaitOptions>({ signal: true, timeoutMs: true })
+
+/** Like `checkOptions`, for options that extend {@link WaitOptions}. */
+export function checkWaitOptions(call: string, options: WaitOptions, known: readonly string[] = waitOptions): void {
+  checkOptions(call, options, known)
+  requireMs('timeoutMs', options.timeoutMs, 0)
+}
+
+/** Calls `run` with a signal that also aborts after `timeoutMs`. `late` then creates the error. */
+export function withinTimeout<T>(
+  { clock }: Pick<RecipeContext, 'clock'>,
+  { timeoutMs, signal }: WaitOptions,
+  late: () => Error,
+  run: (signal: AbortSignal | undefined) => Promise<T>,
+): Promise<T> {
+  return timeoutMs === undefined ? run(signal) : withDeadline({ clock, timeoutMs, signal, late }, run)
 }
 
 /**

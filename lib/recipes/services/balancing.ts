@@ -38,6 +38,11 @@ export abstract class Strategy {
     this.random = random
   }
 
+  /** Returns the candidates that this strategy can pick. */
+  eligible<C extends Candidate>(candidates: readonly C[]): readonly C[] {
+    return candidates
+  }
+
   /** Picks one of `candidates`, which are sorted by id and not empty. Only `'sticky'` uses `key`. */
   abstract pick<C extends Candidate>(candidates: readonly C[], key: string): C
 
@@ -147,6 +152,11 @@ class Weighted extends Strategy {
    * best instance starts at this index, so that different consumers break ties differently.
    */
   #start: number | undefined
+
+  override eligible<C extends Candidate>(candidates: readonly C[]): readonly C[] {
+    const weighted = candidates.filter(({ weight }) => weight !== 0)
+    return weighted.length > 0 ? weighted : candidates
+  }
 
   pick<C extends Candidate>(candidates: readonly C[]): C {
     if (candidates !== this.#candidates) this.#take(candidates)

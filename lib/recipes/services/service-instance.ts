@@ -1,5 +1,5 @@
 /** The types and validation of service instances, as registered by providers and read by consumers. */
-import { isObject, textOf } from '../../api/options/checks.ts'
+import { isObject, namesOf, textOf } from '../../api/options/checks.ts'
 import { fromJson } from '../common/context.ts'
 import type { Candidate } from './balancing.ts'
 
@@ -23,6 +23,14 @@ export interface ServiceUrl extends Pick<ServiceDescription, 'meta' | 'weight'> 
   /** The URL of the instance. The port is optional for `http`, `https`, `ws` and `wss`. */
   readonly url: string
 }
+
+export const descriptionParts: readonly string[] = namesOf<ServiceDescription & ServiceUrl>({
+  url: true,
+  address: true,
+  port: true,
+  meta: true,
+  weight: true,
+})
 
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'ws:': 80, 'https:': 443, 'wss:': 443 }
 

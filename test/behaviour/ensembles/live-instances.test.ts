@@ -1,0 +1,105 @@
+/** Instances and group members across a loss of quorum that outlasts their sessions. */
+import assert from 'node:assert/strict'
+import { type Client, setWarningHandler } from '../../../lib/index.ts'
+import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
+import { codeOf } from '../../support/outcomes.ts'
+import { overFrames } from '../modes/over-frames.ts'
+import { overThread } from '../modes/over-thread.ts'
+
+const instance = { url: 'http://10.0.0.5:8080' }
+
+for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, remote: overFrames, thread: overThread }))
+  describe(`a provider whose session is lost in an outage (${mode}) @slow`, () => {
+    before(() => setWarningHandler(() => {}))
+    after(() => setWarningHandler(undefined))
+
+    async function start() {
+      const options = { size: 3, voters: 3, durable: true, networkDelayMs: { min: 1, max: 3 } } as const
+      const ensemble = await TestEnsemble.create(options, { sessionFactoryFor })
+      const [, , caller] = ensemble.coords
+      const provider = await ensemble.join({ name: 'orders' })
+      const registration = await ensemble.until(provider.services.register('orders', instance))
+      const membership = await ensemble.until(provider.group('/crew').join())
+      await ensemble.until(caller.sync())
+      const service = await ensemble.until(caller.services.watch('orders'))
+      const crew = await ensemble.until(caller.group('/crew').watch())
+      const events: string[] = []
+      for (const event of ['added', 'removed', 'updated'] as const) service.on(event, () => events.push(event))
+      for (const event of ['joined', 'left'] as const) crew.on(event, () => events.push(event))
+      let down: Client[] = ensemble.coords.slice(0, 2)
+      /** Resolves with the time at which the voters restart. */
+      const outage = async (ms: number, meanwhile: () => unknown = () => {}) => {
+        for (const coord of down) ensemble.crash(coord as never)
+        await ensemble.advance(ms)
+        await meanwhile()
+        const endedAt = ensemble.now
+        down = await Promise.all(down.map((coord) => ensemble.restart(coord as never)))
+        return endedAt
+      }
+      const dispose = () => ensemble[Symbol.asyncDispose]()
+      return {
+        ensemble,
+        provider,
+        registration,
+        membership,
+        service,
+        crew,
+        events,
+        outage,
+        [Symbol.asyncDispose]: dispose,
+      }
+    }
+
+    it('stays listed, and is connected again without delay', async () => {
+      await using scene = await start()
+      const { ensemble, provider, outage } = scene
+      await ensemble.until(provider.create('/other', undefined, { mode: 'ephemeral' }))
+      // Some of these outages end while the provider is backing off.
+      for (const ms of [15_000, 69_000, 70_500, 72_000]) {
+        const { id } = provider.session
+        await outage(ms)
+        await ensemble.until(provider.ready())
+        await ensemble.advance(300)
+        assert.equal(provider.state, 'connected')
+        assert.notEqual(provider.session.id, id)
+      }
+      await ensemble.advance(15_000)
+      assert.deepEqual([scene.events, scene.service.available.length, scene.crew.size], [[], 1, 1])
+    })
+
+    it('is removed within its session timeout if it has crashed meanwhile', async () => {
+      await using scene = await start()
+      await scene.outage(15_000, () => scene.ensemble.crash(scene.provider, { silently: true }))
+      await scene.ensemble.advance(11_000)
+      assert.deepEqual(scene.events.sort(), ['left', 'removed'])
+    })
+
+    it('is removed at once if it has closed its handles meanwhile', async () => {
+      await using scene = await start()
+      const { ensemble, registration, membership } = scene
+      await scene.outage(15_000, () => Promise.all([registration.close(), membership.close()]))
+      await ensemble.advance(2000)
+      assert.deepEqual([scene.events.sort(), scene.provider.state], [['left', 'removed'], 'connected'])
+    })
+
+    it('is connected without delay if it cannot take its node over', async () => {
+      await using scene = await start()
+      const { ensemble, provider } = scene
+      await ensemble.until(provider.setAcl('/crew', [{ scheme: 'world', id: 'anyone', permissions: 'r' }]))
+      await scene.outage(15_000)
+      await ensemble.advance(2000)
+      assert.deepEqual([scene.events, provider.state], [['left'], 'connected'])
+    })
+
+    it('does not block an ephemeral node that the application creates again meanwhile', async () => {
+      await using scene = await start()
+      const { ensemble, provider } = scene
+      const create = () => codeOf(provider.create('/own', undefined, { mode: 'ephemeral' }))
+      await ensemble.until(create())
+      const created = new Promise((resolve) => provider.on('state', (state) => state === 'lost' && resolve(create())))
+      await scene.outage(15_000)
+      assert.equal(await ensemble.until(created), 'done')
+      await ensemble.advance(2000)
+      assert.equal(scene.service.available.length, 1)
+    })
+  })
