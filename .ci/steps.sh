@@ -58,12 +58,14 @@ steps_of() {
     simulation)
       simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/
       simulated env SEEDS=100 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
+      simulated env SEEDS=300 npm run test:simulation -- simulation/walk/
       simulated $in_process --jobs 1
       ;;
     long)
       needs prometheus
       simulated npm run test:simulation -- --jobs 1 long/
       simulated npm run test:simulation -- --jobs 1 growth/
+      simulated npm run test:simulation -- simulation/limits/
       ;;
     mutants-1 | mutants-2)
       for part in ${1#*-} $((${1#*-} + 2)); do simulated env "PART=$part/4" npm run mutants -- --replay; done

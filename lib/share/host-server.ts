@@ -4,6 +4,7 @@
  * such as the CLI, either sends requests or opens its own session.
  */
 
+import { minOf } from '../base/arrays.ts'
 import { version } from '../base/version.ts'
 import type { Coord } from '../coord/coord.ts'
 import { oldestCompatibleLevel } from '../core/zab/features.ts'
@@ -88,7 +89,7 @@ export class HostServer {
    */
   get commonFeatureLevel(): number {
     const compatible = [...this.#viewers.values()].filter(({ level }) => level >= oldestCompatibleLevel)
-    return Math.min(...compatible.map(({ levelMax }) => levelMax))
+    return minOf(compatible.map(({ levelMax }) => levelMax))
   }
 
   /** Whether another process is connected that could take over hosting the shared member. */

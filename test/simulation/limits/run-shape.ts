@@ -15,7 +15,7 @@ await using ensemble = await createTestEnsemble({
   ...{ size: 1, voters: 1, durable: true, valueEncoding: 'utf8', networkDelayMs: 100 },
   ...{ sessionTimeoutMs: 60_000, joinTimeoutMs: 20_000, crashDelayMs: 0, memoryBudget: 2 ** 32 },
 } as const)
-const [founder = assert.fail()] = ensemble.coords
+const [founder] = ensemble.coords
 await ensemble.until(founder.create('/t'))
 await ensemble.until(
   fill(founder, (count) => Math.round(count * Number(scale))),

@@ -9,7 +9,7 @@ export interface Shape {
   /** The subtree that `fill` writes to. Defaults to `/t`, which exists. */
   readonly root?: string
   /** `scaled` reduces a count that matters only together with the size of the stack. */
-  fill(coord: Member, scaled: (count: number) => number): Promise<unknown>
+  readonly fill: (coord: Member, scaled: (count: number) => number) => Promise<unknown>
 }
 
 const range = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, index) => make(index))

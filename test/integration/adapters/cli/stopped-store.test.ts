@@ -51,7 +51,7 @@ describe('snapshot --store', () => {
 
   /** Plants a bug that runs before each command on the key-value store `name`. */
   function plantBug(name: string, bug: (context: EvaluationContext) => void): void {
-    const { decide } = library.KeyValueStores.prototype
+    const decide = Reflect.get(library.KeyValueStores.prototype, 'decide')
     mock.method(library.KeyValueStores.prototype, 'decide', function (this: never, ...args: Parameters<typeof decide>) {
       if (args[1] === `/key-value/${name}`) bug(args[0])
       return decide.apply(this, args)
