@@ -72,5 +72,11 @@ function readsOf(operating: Operating): Reads {
       await yieldIfNeeded(operating.clock)
       return read(...args)
     }
-  return Object.fromEntries(Object.entries(reads).map(([name, read]) => [name, yielding(read)])) as unknown as Reads
+  const getChildren = async (...args: Parameters<typeof reads.getChildren>): Promise<unknown> => {
+    do await yieldIfNeeded(operating.clock)
+    while (!operating.sortChildren(args[0]))
+    return reads.getChildren(...args)
+  }
+  const all = Object.fromEntries(Object.entries(reads).map(([name, read]) => [name, yielding(read)]))
+  return { ...all, getChildren } as unknown as Reads
 }

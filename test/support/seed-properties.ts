@@ -1,6 +1,5 @@
 /** Seeds the property tests, which fast-check would seed from the time. */
 import fc from 'fast-check'
 import { firstSeed } from './seeds.ts'
-import './unprobed-pool.ts'
 
 fc.configureGlobal({ seed: firstSeed() })

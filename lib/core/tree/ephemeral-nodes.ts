@@ -2,6 +2,8 @@
 import { assert } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { SessionId } from './session-id.ts'
+import { sortedInSteps } from './sorted-names.ts'
+import type { Steps } from './steps.ts'
 
 const none: ReadonlyMap<string, Zxid> = new Map()
 
@@ -33,12 +35,9 @@ export class EphemeralNodes {
     if (paths.size === 0) this.#owned.delete(owner)
   }
 
-  /**
-   * Returns a session's ephemeral paths in deletion order: by czxid, then by path. The input is usually sorted already,
-   * which makes the sort cheap.
-   */
-  sortedOf(owner: SessionId): string[] {
-    return [...this.of(owner)].sort(byCreation).map(([path]) => path)
+  /** Returns a session's ephemeral paths in deletion order: by czxid, then by path. */
+  *sortedOf(owner: SessionId): Steps<string[]> {
+    return (yield* sortedInSteps(this.of(owner), byCreation)).map(([path]) => path)
   }
 }
 
