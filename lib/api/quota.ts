@@ -25,48 +25,55 @@ export interface Quota extends QuotaLimits {
 
 /** The znode calls that the quota functions need. Paths are absolute. */
 export interface QuotaNodes {
-  /** Reads the data of several nodes atomically. Missing nodes yield `undefined`. */
-  read(paths: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>
-  write(operations: readonly SubOperation[]): Promise<void>
+  /** Reads the data of several nodes atomically, and converts it with `settle`. Missing nodes yield `undefined`. */
+  read<T>(paths: readonly string[], settle: (data: readonly (Uint8Array | undefined)[]) => T): Promise<T>
+  /**
+   * Sends several transactions at once, so that no later call runs between them. `settle` receives the error of each
+   * transaction, or undefined for a success.
+   */
+  write(
+    transactions: readonly (readonly SubOperation[])[],
+    settle: (errors: readonly (Error | undefined)[]) => void,
+  ): Promise<void>
 }
 
 const limitNames: readonly (keyof QuotaLimits)[] = ['count', 'bytes', 'hardCount', 'hardBytes']
 
-export async function getQuota(nodes: Pick<QuotaNodes, 'read'>, path: string): Promise<Quota | undefined> {
-  const [limits, stats] = await nodes.read([limitsPathOf(path), statsPathOf(path)])
-  if (limits === undefined) return undefined
-  const used = parseLimits(textOf(stats))
-  return { ...parseLimits(textOf(limits)), used: { count: used.count ?? 0, bytes: used.bytes ?? 0 } }
+export function getQuota(nodes: Pick<QuotaNodes, 'read'>, path: string): Promise<Quota | undefined> {
+  return nodes.read([limitsPathOf(path), statsPathOf(path)], ([limits, stats]) => {
+    if (limits === undefined) return undefined
+    const used = parseLimits(textOf(stats))
+    return { ...parseLimits(textOf(limits)), used: { count: used.count ?? 0, bytes: used.bytes ?? 0 } }
+  })
 }
 
-export async function setQuota(nodes: QuotaNodes, path: string, limits: QuotaLimits): Promise<void> {
+export function setQuota(nodes: QuotaNodes, path: string, limits: QuotaLimits): Promise<void> {
   checkLimits(path, limits)
   const data = new TextEncoder().encode(formatLimits(limits))
   const limitsPath = limitsPathOf(path)
+  const check = { type: 'check', path, version: anyVersion } as const
   const created = { type: 'create', mode: 'persistent', parents: true } as const
-  try {
-    await nodes.write([
-      { type: 'check', path, version: anyVersion },
-      { ...created, path: limitsPath, data },
-      { ...created, path: statsPathOf(path), data: new Uint8Array(0) },
-    ])
-  } catch (error) {
-    if (!hasCode(error, 'COORD_NODE_EXISTS')) throw error
-    await nodes.write([{ type: 'setData', path: limitsPath, data, version: anyVersion }])
-  }
+  const create = [
+    check,
+    { ...created, path: limitsPath, data },
+    { ...created, path: statsPathOf(path), data: new Uint8Array(0) },
+  ]
+  const update = [check, { type: 'setData', path: limitsPath, data, version: anyVersion } as const]
+  return nodes.write([create, update], ([notCreated, notUpdated]) => {
+    if (notCreated !== undefined && notUpdated !== undefined)
+      throw hasCode(notCreated, 'COORD_NODE_EXISTS') ? notUpdated : notCreated
+  })
 }
 
-export async function deleteQuota(nodes: QuotaNodes, path: string): Promise<void> {
+export function deleteQuota(nodes: QuotaNodes, path: string): Promise<void> {
   const remove = (at: string): SubOperation => ({ type: 'delete', path: at, version: anyVersion })
-  await nodes.write([remove(limitsPathOf(path)), remove(statsPathOf(path))])
-  // Delete the empty ancestors too, stopping at the first ancestor that still contains another quota.
-  for (let at = parentOf(limitsPathOf(path)); at !== '/zookeeper/quota'; at = parentOf(at)) {
-    try {
-      await nodes.write([remove(at)])
-    } catch {
-      return
-    }
-  }
+  const transactions = [[remove(limitsPathOf(path)), remove(statsPathOf(path))]]
+  // Delete the empty ancestors too. That fails for those that still contain another quota.
+  for (let at = parentOf(limitsPathOf(path)); at !== '/zookeeper/quota'; at = parentOf(at))
+    transactions.push([remove(at)])
+  return nodes.write(transactions, ([error]) => {
+    if (error !== undefined) throw error
+  })
 }
 
 function checkLimits(path: string, limits: unknown): void {

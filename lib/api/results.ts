@@ -157,3 +157,10 @@ export function abortError(signal: AbortSignal): Error {
   error.name = 'AbortError'
   return Object.assign(error, { code: 'ABORT_ERR' })
 }
+
+/** With `strictOrder`, the result of a read that would have reflected a later write. */
+export const overtaken: CallResult = {
+  type: 'error',
+  code: 'COORD_CONNECTION_LOSS',
+  reason: 'a later write of this client may have been applied before the read could be answered',
+}

@@ -8,9 +8,9 @@ export function partsOf(
   options: JoinOptions,
 ): Omit<CoordParts, 'member' | 'sessionFactory' | 'clock' | 'entropy' | 'life' | 'pid'> {
   const timeoutMs = options.sessionTimeoutMs ?? Math.min(10_000, sessionTimeoutMaxOf(options))
-  const { requestTimeoutMs = 10_000, readOnly = false, recipeAcl } = options
+  const { requestTimeoutMs = 10_000, readOnly = false, strictOrder, recipeAcl } = options
   const root = options.namespace === undefined || options.namespace === '/' ? '' : options.namespace
-  return { timeoutMs, requestTimeoutMs, readOnly, root, recipeAcl }
+  return { timeoutMs, requestTimeoutMs, readOnly, strictOrder, root, recipeAcl }
 }
 
 /**

@@ -55,6 +55,14 @@ export class ClientListeners {
     return registered.wrapped
   }
 
+  /** Wraps the `onGap` callback of one watch. */
+  gapListener(onGap: () => void): () => void {
+    const call = inContext(onGap)
+    return () => {
+      if (!this.#isOver()) call()
+    }
+  }
+
   /** Returns the existing wrapper of a listener, or undefined if the listener was never registered. */
   known(original: WatchListener): WatchListener | undefined {
     return this.#registered.get(original)?.wrapped
