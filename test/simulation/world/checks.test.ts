@@ -167,7 +167,7 @@ function follow(history: History, calls: readonly Call[]): void {
   const persistent = { ...read, id: history.calls.length, order: read.order + 0.1 }
   history.calls.splice(2, 0, { ...persistent, reply: { ...reply(read), order: reply(read).order + 0.1 } })
   const heardEvents = heard.map((event, index) => ({ order: order + index / 100, event: event as never }))
-  history.persistents.push({ call: persistent.id, path: '/a', recursive: false, events: heardEvents })
+  history.persistents.push({ call: persistent.id, path: '/a', recursive: false, events: heardEvents, gaps: [] })
 }
 
 const wrongs: Readonly<Record<string, readonly (readonly [string, (h: History, calls: readonly Call[]) => void])[]>> = {
@@ -210,8 +210,20 @@ const wrongs: Readonly<Record<string, readonly (readonly [string, (h: History, c
         Object.assign(reply(calls[11]), { order: reply(calls[10]).order - 0.5 })
       },
     ],
+    ['promises that settle out of order', ({ outcomes }) => outcomes.reverse()],
   ],
   G3: [
+    [
+      'a read that sees the next write of its session',
+      (_h, calls) => {
+        const { result } = reply(calls[11])
+        Object.assign(reply(calls[3]), { zxid: reply(calls[9]).zxid, result })
+      },
+    ],
+    [
+      'a read that is wrongly marked as overtaken',
+      (_h, calls) => Object.assign(reply(calls[3]), { isOvertaken: true }),
+    ],
     [
       'a read that returns wrong data',
       (_h, calls) => {
@@ -269,6 +281,12 @@ const wrongs: Readonly<Record<string, readonly (readonly [string, (h: History, c
       },
     ],
     ['a persistent watch that omits a change', ({ persistents }) => persistents[0]?.events.shift()],
+    ['a persistent watch that reports a gap without a cause', ({ persistents }) => persistents[0]?.gaps.push(1000)],
+    [
+      'a persistent watch that reports no gap for a snapshot',
+      ({ installations }, calls) =>
+        installations.push({ order: reply(calls[3]).order, life: 'a 1', before: 1n, after: 2n }),
+    ],
     [
       'a persistent watch that repeats a change',
       ({ persistents }) => persistents[0]?.events.unshift({ ...(persistents[0].events[0] as Told) }),

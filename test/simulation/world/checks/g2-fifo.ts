@@ -1,10 +1,12 @@
 /**
- * G2: a session's operations are FIFO. Its writes have consecutive cxids in the log, and replies arrive in call order.
- * attribution.ts checks that the session's entries match its writes.
+ * G2: a session's operations are FIFO. Its writes have consecutive cxids in the log, replies arrive in call order, and
+ * promises settle in call order. attribution.ts checks that the session's entries match its writes.
  */
 import type { RequestResult } from '../../../../lib/core/tree/operation.ts'
+import type { Call } from '../history.ts'
 import type { Replay } from '../replay.ts'
 import { Violation } from '../violation.ts'
+import { isServed } from './g3-reads.ts'
 
 export function fifo(replay: Replay): void {
   const { streams } = replay
@@ -26,6 +28,23 @@ export function fifo(replay: Replay): void {
     if (reply.order < (lastAnswers.get(stream) ?? 0))
       throw new Violation('G2', `call ${id} was answered before one that was made earlier`, reply.order)
     lastAnswers.set(stream, reply.order)
+  }
+  checkOutcomes(replay)
+}
+
+function checkOutcomes({ history }: Replay): void {
+  const calls = new Map(history.calls.map((call) => [call.id, call]))
+  const lastSettled = new Map<number, Call>()
+  for (const outcome of history.outcomes) {
+    const call = calls.get(outcome.call)
+    if (call?.reply === undefined || call.isCancelled || call.isRepeat === true || !isServed(call.reply.result))
+      continue
+    // `close` does more than its call.
+    if (call.request.kind === 'write' && call.request.operation.type === 'closeSession') continue
+    const last = lastSettled.get(call.stream)
+    if (last !== undefined && last.order > call.order)
+      throw new Violation('G2', `call ${call.id} settled after the later call ${last.id}`, outcome.order)
+    lastSettled.set(call.stream, call)
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * G3: a read returns the exact state at one zxid. A session never sees a state older than its previous reads and
- * writes, even after moving to another member.
+ * writes, even after moving to another member. A read never sees a later write of its session, unless a snapshot
+ * intervened and the reply says so.
  */
 import type { Call } from '../history.ts'
 import { textOf } from '../model/text.ts'
@@ -26,6 +27,27 @@ export function reads(replay: Replay): void {
     seenBySession.set(session, max(seenBySession.get(session) ?? 0n, reply.zxid))
     checkResult(replay, call)
   }
+  checkLaterWrites(replay)
+}
+
+function checkLaterWrites({ history, attribution, streams }: Replay): void {
+  /** For each stream, the zxid of the next write that was applied. */
+  const nextWrites = new Map<number, bigint>()
+  for (const { id, stream, order, request, reply } of history.calls.toReversed()) {
+    const written = attribution.entryOf.get(id)?.entry.zxid
+    if (written !== undefined) nextWrites.set(stream, written)
+    if (request.kind !== 'read' || reply === undefined || !isServed(reply.result)) continue
+    const next = nextWrites.get(stream)
+    const isOvertaken = next !== undefined && reply.zxid >= next
+    if (!isOvertaken && reply.isOvertaken !== true) continue
+    const life = streams.get(stream)?.life
+    const hadSnapshot = history.installations.some(
+      (it) => it.life === life && it.order > order && it.order < reply.order,
+    )
+    if (hadSnapshot && reply.isOvertaken === true) continue
+    const what = isOvertaken ? `saw the later write at ${next}` : 'was marked as overtaken'
+    throw new Violation('G3', `read ${id} at ${reply.zxid} ${what}`, reply.order)
+  }
 }
 
 function checkResult(replay: Replay, call: Call): void {
@@ -39,8 +61,8 @@ function checkResult(replay: Replay, call: Call): void {
 }
 
 /** Whether the result came from the replica rather than from a timeout or the end of the session. */
-function isServed(result: { readonly type: string; readonly code?: string }): boolean {
-  return result.type !== 'error' || result.code === 'COORD_NO_NODE'
+export function isServed(result: { readonly type: string; readonly code?: string }): boolean {
+  return result.type !== 'error' || result.code === 'COORD_NO_NODE' || result.code === 'COORD_NODE_EXISTS'
 }
 
 const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)

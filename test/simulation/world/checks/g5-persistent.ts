@@ -1,7 +1,7 @@
 /**
  * G5, for persistent watches: while the session stays on its member, the watch reports every later change once, in log
  * order, before the session observes any state at or after that change. If a snapshot replaced entries, the watch
- * reports the differences.
+ * reports a gap and the differences. It reports no other gap until its session ends.
  */
 import type { Call, Persistent } from '../history.ts'
 import type { Replay } from '../replay.ts'
@@ -9,21 +9,35 @@ import { Violation } from '../violation.ts'
 import { eventsOf, isReserved } from './g5-streams.ts'
 import { answersByStream, skips } from './g5-watches.ts'
 
+type Answers = readonly { readonly order: number; readonly zxid: bigint }[]
+
 export function persistentWatches(replay: Replay): void {
   const answers = answersByStream(replay)
   const calls = new Map(replay.history.calls.map((call) => [call.id, call]))
   for (const watch of replay.history.persistents) {
     const call = calls.get(watch.call)
-    if (call !== undefined) checkWatch(replay, watch, call, answers.get(call.stream) ?? [])
+    if (call === undefined) continue
+    checkWatch(replay, watch, call, answers.get(call.stream) ?? [])
+    checkGaps(replay, watch, call, answers.get(call.stream) ?? [])
   }
 }
 
-function checkWatch(
-  replay: Replay,
-  { path, recursive, events }: Persistent,
-  call: Call,
-  answers: readonly { readonly order: number; readonly zxid: bigint }[],
-): void {
+function checkGaps(replay: Replay, { gaps }: Persistent, call: Call, answers: Answers): void {
+  const { reply } = call
+  if (reply === undefined || reply.result.type === 'error') return
+  const { life, ended = Number.POSITIVE_INFINITY } = replay.streams.get(call.stream) ?? {}
+  const snapshots = replay.history.installations.filter((it) => it.life === life && it.order > reply.order)
+  for (const { order, before, after } of snapshots) {
+    const shown = answers.find((answer) => answer.order > order && answer.order < ended)
+    if (shown !== undefined && after > before && !gaps.some((gap) => gap > order))
+      throw new Violation('G5', `the persistent watch of call ${call.id} reported no gap for a snapshot`, shown.order)
+  }
+  const [first = ended] = gaps
+  if (first < Math.min(ended, snapshots[0]?.order ?? ended) && reply.isOvertaken !== true)
+    throw new Violation('G5', `the persistent watch of call ${call.id} reported a gap without a cause`, first)
+}
+
+function checkWatch(replay: Replay, { path, recursive, events }: Persistent, call: Call, answers: Answers): void {
   const { reply } = call
   const what = `the ${recursive ? 'recursive ' : ''}persistent watch of call ${call.id} on ${path}`
   const isSet = reply !== undefined && !call.isCancelled && reply.result.type !== 'error'
