@@ -2,6 +2,7 @@
  * A benchmark process for each deployment mode, controlled over IPC. Its member runs on its event loop, in a thread, in
  * another local process, or on a server. The same program also acts as the host or server.
  */
+import { pbkdf2 } from 'node:crypto'
 import { connect } from '../../dist/adapters/clients/client.js'
 import { serveClients } from '../../dist/adapters/clients/index.js'
 import { joinEnsemble } from '../../dist/lib/index.js'
@@ -96,6 +97,12 @@ serveCommands({
   },
 
   /** Starts an open loop in which each client writes every `everyMs`. */
+  /** Saturates libuv's thread pool until the process ends. */
+  hashPasswords() {
+    const hash = () => pbkdf2('password', 'salt', 100_000, 64, 'sha512', hash)
+    for (let count = 0; count < 16; count++) hash()
+  },
+
   async beginWriting({ everyMs }) {
     const writers = clients.length === 0 ? [client] : clients
     await writers[0].create('/written')

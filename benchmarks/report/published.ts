@@ -37,5 +37,6 @@ export const publishedWorkloads: Readonly<Record<string, Partial<Sampling>>> = {
   'key-value': { seconds: 1.5, warmUpSeconds: 8 },
   'socket-io': { seconds: 1.5, warmUpSeconds: 16 },
   steps: { warmUpSeconds: 25 },
+  'host-cost': { seconds: 5, warmUpSeconds: 10 },
   archive: { windows: 5, starts: 2, warmUpSeconds: 12 },
 }

@@ -95,6 +95,9 @@ export const takeover: Workload = {
   async run(settings) {
     return [
       await losses('the host process of a shared member is killed', placeNames.process, settings, loseHost),
+      await losses('the same while the other process hashes passwords', placeNames.process, settings, (waitMs) =>
+        loseHost(waitMs, true),
+      ),
       await losses('one of three members is killed, with 20 remote clients', placeNames.server, settings, loseMember),
     ]
   },
@@ -125,10 +128,11 @@ async function gapAfter(kill: () => Promise<void>, writer: NodeProcess, waitMs: 
   return Math.max(...all.map((acknowledgedAt) => longestGap(acknowledgedAt, endedAt)))
 }
 
-async function loseHost(waitMs: number): Promise<number> {
+async function loseHost(waitMs: number, isHashing: boolean = false): Promise<number> {
   const folder = scratchFolder('shared')
   const [host, other] = [startPlaced(), startPlaced()]
   for (const process of [host, other]) await process.ask('join', { options: { share: folder } })
+  if (isHashing) await other.ask('hashPasswords')
   const gap = await gapAfter(() => host.kill(), other, waitMs)
   await other.kill()
   removeFolder(folder)
