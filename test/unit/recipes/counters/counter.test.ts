@@ -13,3 +13,28 @@ describe('a counter shared within one process', () => {
     assert.equal(after.czxid - before.czxid, 51n)
   })
 })
+
+describe('a counter whose first value the application has written', () => {
+  const hexadecimal = {
+    name: 'hexadecimal',
+    encode: (value: unknown) => new TextEncoder().encode(`#${(value as number).toString(16)}`),
+    decode: (bytes: Uint8Array): unknown => Number(new TextDecoder().decode(bytes).replace('#', '0x')),
+  }
+
+  it("continues from an integer in the client's encoding, and rejects other values", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'cbor' })
+    const [a] = ensemble.coords
+    for (const [index, first] of [0, 10, -3, 49, 2 ** 40, 7n].entries()) {
+      await a.create(`/${index}`, first)
+      assert.equal(await a.counter(`/${index}`).add(1), Number(first) + 1)
+      assert.equal((await a.getData(`/${index}`)).data, Number(first) + 1)
+    }
+    const custom = a.namespace('/', { valueEncoding: hexadecimal })
+    await custom.create('/custom', 255)
+    assert.equal(await custom.counter('/custom').compareAndSet(255, 1), true)
+    for (const other of [1.5, '7', 2n ** 60n, null]) {
+      await a.setData('/0', other)
+      await assert.rejects(a.counter('/0').get(), { code: 'COORD_BAD_DATA' })
+    }
+  })
+})
