@@ -91,7 +91,11 @@ export async function lock(directory: string): Promise<Lock> {
   }
   return {
     reach: await reachOfLocks(),
-    add: (id) => hold(`store-${id}`, `${store}, or the original of which it is a copy`),
+    add: (id) =>
+      hold(
+        `store-${id}`,
+        `${store}, or the original of which it is a copy: stop that process, or delete the copied directory to start with an empty store`,
+      ),
     refresh,
     release,
   }

@@ -170,6 +170,15 @@ describe('a member shared between processes, under process and disk failures', (
     share = folder.at('coord')
   })
 
+  it('names the remedy in its first report if its directory is a copy of one that is in use', async () => {
+    await using _original = await joinEnsemble({ share })
+    const copy = folder.at('copy')
+    mkdirSync(copy, { mode: 0o700 })
+    await copyInUse(join(share, 'store'), join(copy, 'store'))
+    const message = /it is a copy: stop that process, or delete the copied directory/
+    await rejectsWithCause({ message }, (joinTimeoutMs) => joinEnsemble({ share: copy, joinTimeoutMs }))
+  })
+
   /**
    * Ways to lose the directory. The copy predates the lock, so it lacks either the holder's session or its lock node.
    */
