@@ -5,7 +5,7 @@
  * terminal and exits with the program's status. A helper process, the keeper (lock/keeper.ts), holds the lock. If
  * either process dies, the other terminates the program.
  */
-import { type ChildProcess, fork } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:os'
 import { clearInterval, setImmediate, setInterval, setTimeout } from '../../../lib/base/ambient.ts'
@@ -135,7 +135,8 @@ class LockedCommand {
   #timer: NodeJS.Timeout | undefined
   #finish: (ending: Ending) => void = () => {}
 
-  constructor({ flags, environment, program, note }: Invocation, request: LockRequest) {
+  constructor({ flags, environment, selfArguments, note }: Invocation, request: LockRequest) {
+    const keeperArguments = [...selfArguments(), keeperArgument]
     this.#request = request
     this.#note = (text) => note(safeLines(`embedded-coord lock: ${text}`))
     this.ended = new Promise((resolve) => {
@@ -147,7 +148,7 @@ class LockedCommand {
     this.#shell.onEnd(() => this.#onSignal('SIGTERM'))
     if (this.#shell.remedy !== undefined) this.#note(this.#shell.remedy)
     const env = withoutPreloads(process.env)
-    this.#keeper = fork(program, [keeperArgument], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'], env })
+    this.#keeper = spawn(process.execPath, keeperArguments, { stdio: ['ignore', 'ignore', 'ignore', 'ipc'], env })
     this.#keeper.on('message', (message) => this.#onMessage(message as FromKeeper))
     this.#keeper.once('error', (error) => this.#onKeeperGone(error.message))
     this.#keeper.once('exit', () => this.#onKeeperGone('the process that holds the lock has exited'))

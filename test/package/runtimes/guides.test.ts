@@ -44,6 +44,10 @@ describe('the guides', function () {
         )
         const numbers = await Promise.all(copies.map(({ printed }) => printed(/^start number (\d+)$/m)))
         assert.equal(numbers.sort().join(), expected)
+        const inDirectory = (script: string) => project.run(['env', '--chdir', directory, peers, 'sh', '-ec', script])
+        assert.match(await inDirectory(blockOf('single-executables', 'The command-line tool')), /^quorum available/)
+        const locked = './service coord lock /deploys --peers $PEERS -- sh -c "echo locked; exit 7" || echo $?'
+        assert.match(await inDirectory(`rm backup.snapshot; ${locked}`), /^locked\n7$/m)
         await Promise.all(copies.map(({ child }) => stop(child, 'SIGKILL')))
       }
     })
