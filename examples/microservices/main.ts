@@ -1,5 +1,6 @@
 /** Starts the service that NAME selects. Its member accepts WebSocket connections on the service's own HTTP port. */
 import { joinEnsemble } from 'embedded-coord'
+import type { Registration } from 'embedded-coord/recipes'
 import { jsonServer, type Routes } from '../fleet/json-server.ts'
 import { billing } from './billing.ts'
 import { gateway } from './gateway.ts'
@@ -13,14 +14,21 @@ let routes: Routes | undefined
 const server = jsonServer(() => routes).listen(Number(port), '127.0.0.1')
 const coord = await joinEnsemble({ name, listen: { server }, peers: peers.split(','), secret, valueEncoding: 'json' })
 
-process.once('SIGTERM', () => {
-  server.close()
-  // Limit the wait, because there is no quorum if all services stop together.
-  void coord.close({ timeoutMs: 500 }).finally(() => server.closeAllConnections())
-})
+let registration: Registration | undefined
 
-const start = { gateway, orders, billing }[name]
+async function shutDown(): Promise<void> {
+  // Keep serving until the callers know. Limit the waits, because there is no quorum if all services stop together.
+  await registration?.drain({ graceMs: 500, timeoutMs: 1000 })
+  server.close()
+  await coord.close({ timeoutMs: 500 })
+  server.closeAllConnections()
+}
+
+process.once('SIGTERM', () => void shutDown())
+
 routes = {
-  ...(await start(coord, `http://127.0.0.1:${port}`)),
+  ...(await { gateway, orders, billing }[name](coord)),
   'GET /member': async () => [200, { role: coord.member.role, address: coord.member.address }],
 }
+// Register only once the routes exist.
+if (name === 'orders') registration = await coord.services.register(name, { url: `http://127.0.0.1:${port}` })

@@ -7,7 +7,7 @@ import { orders } from './orders.ts'
 
 await test('orders counts a repeated order once, and passes it to billing', async () => {
   await using coord = await joinEnsemble({ valueEncoding: 'json' })
-  const routes = await orders(coord, 'http://orders.test')
+  const routes = await orders(coord)
   const order = { id: 'a', items: 2 }
 
   assert.deepEqual(await routes['POST /orders']?.(order), [201, order])

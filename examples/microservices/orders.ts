@@ -3,11 +3,10 @@ import type { Client } from 'embedded-coord'
 import type { Routes } from '../fleet/json-server.ts'
 import { invoiceJobs, type Order, parseItems, parseOrder } from './contract.ts'
 
-export async function orders(coord: Client<unknown>, url: string): Promise<Routes> {
+export async function orders(coord: Client<unknown>): Promise<Routes> {
   const own = coord.namespace('/orders')
   const itemsMax = await own.cache('/items-max', { parse: parseItems, default: 5 })
   const invoices = invoiceJobs(coord)
-  await coord.services.register('orders', { url })
 
   /** Adds an order to the total of sold items. Resolves with false if the order was already recorded. */
   const record = ({ id, items }: Order): Promise<boolean> =>

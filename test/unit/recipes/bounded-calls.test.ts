@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { type Client, type Coord, type JobRun, OPEN_ACL, setWarningHandler } from '../../../lib/index.ts'
 import type { TaskRun } from '../../../lib/recipes/index.ts'
-import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { aborted } from './fixture.ts'
 
 type Open<H> = (client: Client, coord: Coord<unknown>) => H | Promise<H>
@@ -360,7 +360,10 @@ describe('a public method without a quorum @slow', () => {
         const problems = outcomes.flatMap(([name, outcome]) => {
           if (outcome?.error instanceof TypeError) return `${name} is called wrongly: ${outcome.error.message}`
           if (waiting.includes(name)) return []
-          if (outcome === undefined || outcome.ms > 10_200) return `${name} took ${outcome?.ms ?? 'more than 25000'} ms`
+          // A remote session that is opening waits longer while its member still claims to have a quorum.
+          const limitMs = name === 'Client.openSession' ? 15_200 : 10_200
+          if (outcome === undefined || outcome.ms > limitMs)
+            return `${name} took ${outcome?.ms ?? 'more than 25000'} ms`
           if (!isShutdown(name)) return []
           if (outcome.error !== undefined) return `${name} rejected: ${outcome.error.message}`
           // The waits of one shutdown must not add up, but running work keeps its grace period.

@@ -1,7 +1,8 @@
 /** What remains to be true when closing stops waiting for a quorum. `bounded-calls.test.ts` checks that it stops. */
 import assert from 'node:assert/strict'
 import { type Client, setWarningHandler } from '../../../lib/index.ts'
-import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
+import type { TestEnsemble } from '../../../lib/testing/index.ts'
+import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { advanceUntil } from '../../support/until.ts'
 import { testWith } from '../../support/with-fixture.ts'
 import { observed } from './fixture.ts'
