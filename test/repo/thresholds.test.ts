@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { recentNodesMax } from '../../lib/core/tree/node-store.ts'
 import { loadedThresholds, lowerThresholds } from '../support/thresholds/index.ts'
-import { smallValues } from '../support/thresholds/table.ts'
+import { smallLimits, smallValues } from '../support/thresholds/table.ts'
 
 const folders = ['api', 'core', 'recipes', 'remote', 'runtime', 'wire']
   .map((name) => `lib/${name}`)
@@ -25,9 +25,8 @@ function sizeConstants(): string[] {
     )
 }
 
-const lowered = Object.entries(smallValues).flatMap(([file, values]) =>
-  Object.keys(values).map((name) => `${file} ${name}`),
-)
+const rows = [...Object.entries(smallValues), ...Object.entries(smallLimits)]
+const lowered = rows.flatMap(([file, values]) => Object.keys(values).map((name) => `${file} ${name}`))
 
 const unchanged = readFileSync('test/support/thresholds/unchanged.txt', 'utf8')
   .split('\n')
@@ -54,7 +53,7 @@ describe('the table of thresholds', () => {
   })
 
   it('names only constants that the loader can change @slow', () => {
-    for (const file of Object.keys(smallValues)) createRequire(import.meta.url)(`../../${file}`)
+    for (const [file] of rows) createRequire(import.meta.url)(`../../${file}`)
     const { connected } = loadedThresholds()
     assert.deepEqual(
       lowered.filter((threshold) => !connected.has(threshold)),

@@ -230,7 +230,7 @@ export class WorldClient {
   /** An ACL that grants `permissions` to everyone. Its further entries match no client. */
   #acl(permissions: string): AclEntry[] {
     const length = (this.#plan.aclEntries ?? 1) - 1
-    const others = Array.from({ length }, (_, n) => ({ scheme: 'digest', id: `читатель${n}:hash`, permissions: 'r' }))
+    const others = Array.from({ length }, (_, n) => ({ scheme: 'digest', id: `читатель${n}:x`, permissions: 'r' }))
     return [{ scheme: 'world', id: 'anyone', permissions }, ...others]
   }
 

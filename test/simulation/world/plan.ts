@@ -79,6 +79,8 @@ export interface EnsemblePlan {
     readonly frameBytesMax?: number
     readonly counterLast?: number | undefined
     readonly windowChanges?: number
+    /** The size of the window of changes, and of the streams' buffers. Needs `windowChanges`. */
+    readonly windowBytes?: number
     /** The maximum number of bytes buffered for a slow peer. */
     readonly bufferedBytesMax?: number
   }

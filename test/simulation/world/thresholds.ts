@@ -33,23 +33,34 @@ function drawBulk(random: Random, at: number): Operation[] {
   ]
 }
 
-function widened(random: Random, client: ClientPlan, chaosMs: number): ClientPlan {
+function widened(random: Random, client: ClientPlan, chaosMs: number, hasSmallFrames: boolean): ClientPlan {
   const bulk = Array.from({ length: random.between(0, 3) }, () => drawBulk(random, random.between(0, chaosMs - 2_000)))
   const operations = [...client.operations, ...bulk.flat()].sort((a, b) => a.at - b.at)
-  return { ...client, operations, aclEntries: random.pick([1, 20]), valueBytes: random.pick([0, 0, 20, 600]) }
+  return {
+    ...client,
+    operations,
+    aclEntries: random.pick([1, 20]),
+    valueBytes: random.pick([0, 0, 20, hasSmallFrames ? 20 : 600]),
+  }
 }
 
 export function thresholds(seed: number): Plan {
   const random = new Random(seed, 'thresholds')
   const plan = planOf(seed)
-  // The transactions fit neither a small frame nor a small budget, and child jobs would use up a short epoch at once.
-  const { frameBytesMax: _frame, memoryBudgets: _budgets, counterLast, ...tight } = plan.ensemble.tight
+  // The transactions do not fit a small budget, and child jobs would use up a short epoch at once.
+  const { frameBytesMax: _frame, memoryBudgets: _budgets, counterLast, ...drawn } = plan.ensemble.tight
+  const hasSmallFrames = plan.recipes?.length === 0 && random.chance(0.3)
+  const tight = {
+    ...drawn,
+    ...(hasSmallFrames && { frameBytesMax: 6_000, batchBytesMax: 500, chunkBytesMax: 200 }),
+    ...(random.chance(0.3) && { windowChanges: 1_000, windowBytes: 3_000 }),
+  }
   const hasChildJobs = plan.ensemble.durable.length >= 3 && plan.recipes?.length === 0 && random.chance(0.4)
   return withOtherNames({
     ...plan,
     hasSmallThresholds: true,
     ensemble: { ...plan.ensemble, tight: hasChildJobs ? tight : { ...tight, counterLast } },
-    clients: plan.clients.map((client) => widened(random, client, plan.chaosMs)),
+    clients: plan.clients.map((client) => widened(random, client, plan.chaosMs, hasSmallFrames)),
     recipes: hasChildJobs ? [{ name: 'childJobs', machines: 3 }] : plan.recipes,
   })
 }

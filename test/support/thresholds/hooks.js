@@ -12,7 +12,7 @@ export function withSetters(source, path) {
   let text = Buffer.from(source).toString()
   for (const name of namesByFile[file]) {
     const setter = `globalThis[Symbol.for('thresholds')]?.connect('${file}', '${name}', ${name}, (value) => { ${name} = value })`
-    const assignable = text.replace(new RegExp(`\\bconst(?= ${name}(?:: number)? ?= ?\\d)`), 'let  ')
+    const assignable = text.replace(new RegExp(`\\bconst(?= ${name}(?:: \\w+)? ?=)`), 'let  ')
     // tsx wraps a CommonJS module in a function. Inserting at its end keeps the source map valid.
     if (assignable !== text) text = assignable.replace(/(?=\n\}\)\(\)\s*(?:\/\/# .*)?\s*$)|$/, `\n;${setter}`)
   }

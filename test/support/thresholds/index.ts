@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { Random } from '../../../lib/testing/random.ts'
 
 /** A threshold is named by its file and its constant, with a space between them. */
-type Choice = (threshold: string) => boolean
+type Choice = (threshold: string, isLimit: boolean) => boolean
 
 /** The state that register.ts keeps in a global variable, because a process can load two copies of a module. */
 export interface Thresholds {
   isSmall: Choice
   readonly connected: Set<string>
-  connect(file: string, name: string, usual: number, set: (value: unknown) => void): void
+  connect(file: string, name: string, usual: unknown, set: (value: unknown) => void): void
   update(): void
 }
 
@@ -35,8 +35,12 @@ export function lowerThresholds(choice: Choice): Disposable {
  * one threshold does not depend on the rest of the table.
  */
 export const smallThresholds = (seed: number): Disposable =>
-  lowerThresholds((threshold) => new Random(seed, threshold).chance(0.75))
+  lowerThresholds((threshold, isLimit) => !isLimit && new Random(seed, threshold).chance(0.75))
 
 /** Odd seeds run with small thresholds, and even seeds with the usual ones. */
 export const thresholdsOf = (seed: number): Disposable | undefined =>
   seed % 2 === 1 ? smallThresholds(seed) : undefined
+
+/** Lowers most limits, and all thresholds, because some of those must stay below a limit. */
+export const smallLimitsOf = (seed: number): Disposable =>
+  lowerThresholds((threshold, isLimit) => !isLimit || new Random(seed, threshold).chance(0.75))

@@ -3,15 +3,17 @@ import Module, { register } from 'node:module'
 import { isMainThread } from 'node:worker_threads'
 import { initialize, withSetters } from './hooks.js'
 import type { Thresholds } from './index.ts'
-import { smallValues } from './table.ts'
+import { smallLimits, smallValues } from './table.ts'
 
 const updates: (() => void)[] = []
 
 const thresholds: Thresholds = {
-  isSmall: () => process.env['THRESHOLDS'] === 'small',
+  isSmall: (_, isLimit) => !isLimit && process.env['THRESHOLDS'] === 'small',
   connected: new Set(),
   connect(file, name, usual, set) {
-    const update = () => set(thresholds.isSmall(`${file} ${name}`) ? smallValues[file]?.[name] : usual)
+    const limit = smallLimits[file]?.[name]
+    const small = limit ?? smallValues[file]?.[name]
+    const update = () => set(thresholds.isSmall(`${file} ${name}`, limit !== undefined) ? small : usual)
     thresholds.connected.add(`${file} ${name}`)
     updates.push(update)
     update()
@@ -23,7 +25,10 @@ const thresholds: Thresholds = {
 
 if (isMainThread) {
   Reflect.set(globalThis, Symbol.for('thresholds'), thresholds)
-  const data = Object.fromEntries(Object.entries(smallValues).map(([file, values]) => [file, Object.keys(values)]))
+  const files = Object.keys({ ...smallValues, ...smallLimits })
+  const data = Object.fromEntries(
+    files.map((file) => [file, Object.keys({ ...smallValues[file], ...smallLimits[file] })]),
+  )
   register('./hooks.js', import.meta.url, { data })
   // mocha loads tests with `require`, which bypasses those hooks.
   initialize(data)
