@@ -96,6 +96,23 @@ describe('the watches of a session that moves', () => {
       assert.ok(breaks > 0)
     })
 
+  test('include streams, which repeat no event of a transaction that spans several batches @slow', async (fleet) => {
+    const remote = connectMoving(fleet)
+    const paths = Array.from({ length: 600 }, (_, index) => `/t/${index}`)
+    const streamed: string[] = []
+    const follow = async (): Promise<void> => {
+      for await (const event of remote.client.watch('/t', { recursive: true })) {
+        if (event.type === 'synced')
+          void remote.client.multi(['/t', ...paths].map((path) => ({ type: 'create', path })))
+        else streamed.push('path' in event ? event.path : event.type)
+        if (streamed.length === 100 || streamed.length === 300) move(fleet, remote)
+        if (streamed.at(-1) === paths.at(-1)) return
+      }
+    }
+    await fleet.until(follow())
+    assert.deepEqual(streamed, ['/t', ...paths])
+  })
+
   test('catch up over several turns while changes continue @slow', async (fleet) => {
     const { remote, writer, assertSame } = await watchers(fleet)
     const idle = Array.from({ length: 3 * resumedPerTurn }, (_, index) => `/idle/${index}`)
