@@ -269,9 +269,12 @@ const snapshots: Scenario = (seed) => {
     for (let at = 3_000; at < chaosMs; at += random.between(50, 600)) operations.push(draw(at))
     return { machine, sessionTimeoutMs: null, operations }
   })
+  const watchers = [0, 1, 2].map(
+    (machine): WatcherPlan => ({ machine, how: 'watch', path: '/', recursive: true, includeData: false, naps: [] }),
+  )
   const plan = threeWithDisks(seed, { checkpointEntries: 2, tailEntries: 0 }, faults)
   // The session timeout must exceed the partitions.
-  return { ...plan, ensemble: { ...plan.ensemble, sessionTimeoutMs: 12_000 }, clients }
+  return { ...plan, ensemble: { ...plan.ensemble, sessionTimeoutMs: 12_000 }, clients, watchers }
 }
 
 /** Recursive streams on the root with slow consumers, while members keep only a small change window. */
