@@ -27,7 +27,7 @@ steps_of() {
       simulated npm run test:slow -- --jobs 1 --skip archive-unreliable-store
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
-        --skip deleted-at-random --skip slow-links --skip close-during-burst
+        --skip deleted-at-random --skip slow-links --skip close-during-burst --skip session-order/check
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run world -- --start 1 --seeds 3
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
@@ -58,6 +58,7 @@ steps_of() {
     simulation)
       simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/
       simulated env SEEDS=100 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
+      simulated env SEEDS=4 npm run test:simulation -- --jobs 1 simulation/session-order/
       simulated env SEEDS=300 npm run test:simulation -- simulation/walk/
       simulated $in_process --jobs 1
       ;;

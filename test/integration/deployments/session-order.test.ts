@@ -1,0 +1,220 @@
+/**
+ * Pipelined calls, watches and recipes obey a session's guarantees in every deployment mode, while real processes are
+ * closed, killed, paused and cut off. The clients and the rules are those of test/simulation/session-order.
+ */
+import assert from 'node:assert/strict'
+import { type ChildProcess, fork } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { connect, createServer, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Random } from '../../../lib/testing/random.ts'
+import { lastRelease } from '../../released/build.ts'
+import { assertRules, assertUndisturbed } from '../../simulation/session-order/check.ts'
+import { decode, type Run, type StoredNode } from '../../simulation/session-order/records.ts'
+import {
+  conclude,
+  type Fault,
+  planOf,
+  type Scenario,
+  sessionTimeoutMsOf,
+} from '../../simulation/session-order/workload.ts'
+import { built } from '../../support/bundle.ts'
+import { Children, kill } from '../../support/children.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { listenOn } from '../../support/loopback.ts'
+import { seedsToRun } from '../../support/seeds.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
+import type { AppOptions, Command } from './session-order-app.ts'
+
+type Mode = 'embedded' | 'thread' | 'share' | 'remote'
+
+interface Deployment extends Scenario {
+  readonly mode: Mode
+  /** The processes that run the previous release. */
+  readonly legacy?: 'members' | 'clients'
+}
+
+const program = await built('test/integration/deployments/session-order-app.ts')
+const slots = [0, 1, 2] as const
+
+/** A TCP proxy that can discard the server's bytes, and then break its connections. */
+class LossyProxy implements AsyncDisposable {
+  url = ''
+  readonly #sockets = new Set<Socket>()
+  readonly #server
+  #state: 'open' | 'discarding' | 'refusing' = 'open'
+
+  private constructor(port: number) {
+    this.#server = createServer({ noDelay: true }, (near) => {
+      if (this.#state === 'refusing') return void near.destroy()
+      const far = connect({ port, host: '127.0.0.1', noDelay: true })
+      for (const socket of [near, far]) {
+        this.#sockets.add(socket)
+        socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket))
+      }
+      near.on('data', (bytes) => far.write(bytes)).on('close', () => far.destroy())
+      far.on('data', (bytes) => this.#state === 'discarding' || near.write(bytes)).on('close', () => near.end())
+    })
+  }
+
+  static async to(port: number): Promise<LossyProxy> {
+    const proxy = new LossyProxy(port)
+    proxy.url = `ws://127.0.0.1:${await listenOn(proxy.#server)}`
+    return proxy
+  }
+
+  get isUsed(): boolean {
+    return this.#sockets.size > 0
+  }
+
+  async cut(discardMs: number): Promise<void> {
+    this.#state = 'discarding'
+    await sleep(discardMs)
+    this.#state = 'refusing'
+    for (const socket of this.#sockets) socket.destroy()
+    await sleep(400)
+    this.#state = 'open'
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const socket of this.#sockets) socket.destroy()
+    await new Promise((resolve) => this.#server.close(resolve))
+  }
+}
+
+/** Resolves with the child's next answer, and rejects if the child exits first. */
+function answerOf<T>(child: ChildProcess): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onExit = (code: number | null): void => reject(new Error(`a process has exited with ${code}`))
+    child.once('exit', onExit).once('message', ({ value }: { value: T }) => {
+      child.off('exit', onExit)
+      resolve(value)
+    })
+  })
+}
+
+function ask<T = void>(child: ChildProcess, method: Command['method'], argument?: unknown): Promise<T> {
+  child.send({ method, argument })
+  return answerOf(child)
+}
+
+async function runProcesses(deployment: Deployment): Promise<Run> {
+  const { mode, seed, fault, rounds, legacy, strictOrder } = deployment
+  const random = new Random(seed, 'faults')
+  const isRemote = mode === 'remote'
+  const ports = await freePorts(6)
+  using folder = new TempFolder()
+  // Remote clients, or else the other members, reach each member through its proxy.
+  const proxies = await Promise.all(slots.map((slot) => LossyProxy.to(ports[isRemote ? 3 + slot : slot] as number)))
+  await using _proxies = {
+    [Symbol.asyncDispose]: async () => void (await Promise.all(proxies.map((proxy) => proxy[Symbol.asyncDispose]()))),
+  }
+  await using children = new Children()
+
+  const start = async (role: 'members' | 'clients', options: Partial<AppOptions>): Promise<ChildProcess> => {
+    const release = legacy === role ? lastRelease : undefined
+    const session = { sessionTimeoutMs: sessionTimeoutMsOf(deployment), strictOrder: release ? undefined : strictOrder }
+    const plan = options.plan && { ...options.plan, isLegacy: release !== undefined }
+    const text = JSON.stringify({ directory: folder.path, release, session, ...options, plan })
+    const child = children.add(fork(program, [text], { execArgv: ['--no-warnings'] }))
+    await answerOf(child)
+    return child
+  }
+  const startMember = (slot: number, round: number): Promise<ChildProcess> => {
+    const peers = slots.map((peer) => (isRemote ? `ws://127.0.0.1:${ports[peer]}` : (proxies[peer]?.url as string)))
+    const network = { name: `m${slot}`, listen: { port: ports[slot] as number }, advertise: peers[slot], peers }
+    const join = mode === 'share' ? { share: folder.at('shared') } : { ...network, thread: mode === 'thread' }
+    return start(
+      'members',
+      isRemote ? { join, clientPort: ports[3 + slot] } : { join, plan: planOf(deployment, slot, round) },
+    )
+  }
+  const members = await Promise.all(slots.map((slot) => startMember(slot, 0)))
+  const urls = proxies.map(({ url }) => `${url}/coord`)
+  const clients = isRemote
+    ? await Promise.all(slots.map((slot) => start('clients', { urls, plan: planOf(deployment, slot, 0) })))
+    : members
+  for (const client of clients) await ask(client, 'start')
+
+  /** Prefers the member that matters most: the host, the leader, or one with remote clients. */
+  const chooseSlot = async (): Promise<number> => {
+    if (isRemote) return random.pick(slots.filter((slot) => proxies[slot]?.isUsed))
+    const main = (await Promise.all(members.map((member) => ask<boolean>(member, 'isMain')))).indexOf(true)
+    return main >= 0 && (mode === 'share' || random.chance(0.6)) ? main : random.pick(slots)
+  }
+  for (let round = 1; round <= rounds; round += 1) {
+    await sleep(random.between(300, 600))
+    const slot = fault === 'expire' ? random.pick(slots) : await chooseSlot()
+    const member = members[slot] as ChildProcess
+    if (fault === 'kill' || fault === 'close') {
+      if (fault === 'close') await ask(member, 'close')
+      await kill(member)
+      members[slot] = await startMember(slot, round)
+      await ask(members[slot], 'start')
+    } else if (fault === 'pause' || fault === 'expire') {
+      const paused = fault === 'expire' ? (clients[slot] as ChildProcess) : member
+      paused.kill('SIGSTOP')
+      await sleep(fault === 'expire' ? 3500 : 2500)
+      paused.kill('SIGCONT')
+      await sleep(1000)
+    } else if (fault === 'cut') await proxies[slot]?.cut(random.between(0, 60))
+  }
+  await sleep(500)
+
+  const tree = await conclude(
+    clients.map((client) => ({
+      settle: () => ask<string>(client, 'settle'),
+      awaitExpiry: (sessions: readonly string[]) => ask(client, 'awaitExpiry', sessions),
+      finish: () => ask(client, 'finish'),
+      readTree: () => ask<StoredNode[]>(client, 'readTree'),
+    })),
+  )
+  const files = readdirSync(folder.path).filter((name) => name.endsWith('.log'))
+  // The last line is empty, or was cut short by a kill.
+  const recordsOf = (file: string) => readFileSync(folder.at(file), 'utf8').split('\n').slice(0, -1).map(decode)
+  return { logs: Object.fromEntries(files.map((file) => [file.slice(0, -'.log'.length), recordsOf(file)])), tree }
+}
+
+const faultsOf: Readonly<Record<Mode, readonly Fault[]>> = {
+  embedded: ['burst', 'close', 'kill', 'cut', 'pause', 'expire'],
+  thread: ['burst', 'close', 'kill', 'cut'],
+  // No proxy fits between the processes of a machine.
+  share: ['burst', 'close', 'kill', 'pause', 'expire'],
+  remote: ['burst', 'close', 'kill', 'cut', 'pause', 'expire'],
+}
+
+describe('the guarantees of a session in real processes', () => {
+  for (const seed of seedsToRun(1, 2)) {
+    for (const [mode, faults] of Object.entries(faultsOf) as [Mode, readonly Fault[]][])
+      for (const fault of faults) {
+        const isGraceful = fault === 'burst' || fault === 'close'
+        const strictOrder = (mode === 'share' || mode === 'remote') && !isGraceful
+        it(`hold with ${mode}${strictOrder ? ' and strictOrder' : ''}: fault ${fault}, seed ${seed}`, async () => {
+          const run = await runProcesses({
+            mode,
+            seed,
+            fault,
+            rounds: fault === 'pause' || fault === 'expire' ? 1 : 3,
+            strictOrder,
+          })
+          assertRules(run)
+          if (isGraceful) assertUndisturbed(run)
+        })
+      }
+
+    it(`hold for clients of ${lastRelease}, apart from that release's watches: seed ${seed}`, async () => {
+      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: 'clients' })
+      assertRules(run, /watch|events are out of order|event follows|promises/)
+    })
+
+    it(`hold on members of ${lastRelease}, apart from that release's reads: seed ${seed}`, async () => {
+      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: 'members' })
+      assertRules(run, /read sees a later write/)
+      assert.ok(
+        Object.values(run.logs)
+          .flat()
+          .some(({ type }) => type === 'gap'),
+      )
+    })
+  }
+})
