@@ -1,7 +1,7 @@
 /** A job, a task or a schedule run closes the handle that runs it. */
 import assert from 'node:assert/strict'
 import type { Client, Coord } from '../../../lib/index.ts'
-import { jobs } from '../../../lib/recipes/index.ts'
+import { jobs, schedule } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { testWith } from '../../support/with-fixture.ts'
@@ -119,9 +119,8 @@ describe('closing from a callback @slow', () => {
   test('a timer of a finished run waits like any other caller', async (ensemble) => {
     const [coord] = ensemble.coords
     const order: string[] = []
-    const schedule = coord.schedule('report', { everyMs: 5000 }, async () => {
-      if (order.push('run') === 1)
-        void ensemble.sleep(6000).then(() => schedule.close().then(() => order.push('closed')))
+    const report = coord.schedule('report', { everyMs: 5000 }, async () => {
+      if (order.push('run') === 1) void ensemble.sleep(6000).then(() => report.close().then(() => order.push('closed')))
       else await ensemble.sleep(4000).then(() => order.push('returned'))
     })
     await ensemble.advance(20_000)
@@ -131,12 +130,26 @@ describe('closing from a callback @slow', () => {
   test('a run awaits the close() of a namespace that is already closing', async (ensemble) => {
     const namespace = ensemble.coords[0].namespace('/app')
     let hasReturned = false
-    const schedule = namespace.schedule('report', { everyMs: 5000 }, async () => {
+    const report = namespace.schedule('report', { everyMs: 5000 }, async () => {
       await ensemble.sleep(3000)
       await namespace.close()
       hasReturned = true
     })
-    await ensemble.until(new Promise((resolve) => schedule.once('fired', resolve)))
+    await ensemble.until(new Promise((resolve) => report.once('fired', resolve)))
+    await ensemble.until(namespace.close())
+    assert.ok(hasReturned)
+  })
+
+  test('an outside caller still waits for a run that has begun to close its namespace', async (ensemble) => {
+    const namespace = ensemble.coords[0].namespace('/app')
+    const session = await ensemble.until(namespace.openSession())
+    let hasReturned = false
+    const report = schedule(session, 'report', { everyMs: 5000 }, async () => {
+      await namespace.close()
+      await ensemble.sleep(5000)
+      hasReturned = true
+    })
+    await ensemble.until(new Promise((resolve) => report.once('fired', resolve)))
     await ensemble.until(namespace.close())
     assert.ok(hasReturned)
   })
