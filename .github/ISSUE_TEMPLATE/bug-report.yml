@@ -12,7 +12,7 @@ body:
   - type: textarea
     id: status
     attributes:
-      label: Output of `npx embedded-coord status`
+      label: Output of `npx --no embedded-coord status`
       description: >-
         Run the command with `--peers`, `--share` or `--url` while the problem occurs. If it cannot connect, paste its
         error and the result of `coord.explain()`. Remove any host names that you do not want to publish.

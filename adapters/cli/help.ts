@@ -50,7 +50,7 @@ export function overview(): string {
     'Connect with --peers ws://HOST:7400, --share DIR or',
     '--url wss://HOST/coord.',
     '',
-    'embedded-coord --help          lists all commands',
+    'embedded-coord help            lists all commands',
     'embedded-coord COMMAND --help  explains a command',
   ].join('\n')
 }

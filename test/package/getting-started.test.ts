@@ -48,7 +48,7 @@ describe('the tutorial in docs/getting-started.md', () => {
   /** Runs the CLI command of a step until it prints the step's documented output, and returns the output. */
   async function cli(step: number, index = 0): Promise<string> {
     const [, COORD_PEERS] = /^export COORD_PEERS=(.+)$/m.exec(block(5, 'sh')) ?? []
-    const [, words = ''] = /^npx embedded-coord (.+)$/m.exec(block(step, 'sh', index)) ?? []
+    const [, words = ''] = /^npx --no embedded-coord (.+)$/m.exec(block(step, 'sh', index)) ?? []
     const args = [await built('adapters/cli/main.ts'), ...words.split(' ')]
     const expected = block(step, 'text', index)
     let output = ''

@@ -10,7 +10,7 @@ export interface Action {
   readonly title: string
   /** Explains the effect of the action. */
   readonly text?: ComponentChild
-  /** The arguments of the equivalent `npx embedded-coord` command. */
+  /** The arguments of the equivalent `embedded-coord` command. */
   readonly command: readonly string[]
   /** The label of the button. */
   readonly verb: string

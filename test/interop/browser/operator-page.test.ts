@@ -287,7 +287,7 @@ describe('the dashboard in Chromium', () => {
     await page.until("document.activeElement.matches('dialog textarea')")
     await page.evaluate('document.activeElement.select()')
     await page.type('plain')
-    assert.match(await page.text('dialog code'), /^npx embedded-coord set \/config\/html plain --version 0$/)
+    assert.match(await page.text('dialog code'), /^npx --no embedded-coord set \/config\/html plain --version 0$/)
     await focus('Write value')
     await page.press('Enter')
     await page.until(`!document.querySelector('dialog') && ${includes('.value pre', 'plain')}`)
@@ -350,7 +350,7 @@ describe('the dashboard in Chromium', () => {
     await page.evaluate(
       `[...document.querySelectorAll('tr')].find((row) => row.innerText.includes('/locks/ledger')).querySelector('button').click()`,
     )
-    await page.until(includes('dialog', 'npx embedded-coord free /locks/ledger'))
+    await page.until(includes('dialog', 'npx --no embedded-coord free /locks/ledger'))
     await page.evaluate(press('Free').replace('document', "document.querySelector('dialog')"))
     await page.until(includes('dialog', 'orders-1 has released it.'))
     await page.press('Escape')

@@ -83,7 +83,7 @@ describe('the three-machine example', () => {
     const [status = '', snapshot = '', canStop = ''] = commandsOf('npx')
     assert.match(run(2, status), /quorum available.*3 voters/)
     run(3, snapshot)
-    run(3, 'npx embedded-coord verify ./orders-*.snapshot')
+    run(3, 'npx --no embedded-coord verify ./orders-*.snapshot')
     for (const machine of [1, 2, 3]) {
       run(machine, canStop.replace(/ &&$/, ''))
       await servers[machine]?.stop()

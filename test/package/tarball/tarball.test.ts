@@ -94,7 +94,7 @@ function loadEntries(): void {
   }
 }
 
-/** Runs the CLI through npm's `.bin` link, as `npx embedded-coord` does. */
+/** Runs the CLI through npm's `.bin` link, as `npx --no embedded-coord` does. */
 function runCommand(): void {
   const program = join(folder, 'node_modules/.bin/embedded-coord')
   assert.match(execFileSync(program, ['--help'], { encoding: 'utf8', timeout: 30_000 }), /^ +status$/m)
