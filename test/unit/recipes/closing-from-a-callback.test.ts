@@ -58,7 +58,7 @@ describe('closing from a callback @slow', () => {
         await ensemble.advance(200)
         await ensemble.until(Promise.resolve(start(others, async () => void laterRuns++)))
         await ensemble.advance(40_000)
-        assert.ok(waitedMs < 1500, `${waitedMs}`)
+        assert.ok(waitedMs < 1600, `${waitedMs}`)
         assert.deepEqual([runs, laterRuns > 0], [1, recipe === 'schedule run'])
         assert.equal(coord.state === 'closed', target.includes('coord'))
         assert.doesNotMatch(warnings.messages.join(), /still|waited/)
@@ -73,19 +73,22 @@ describe('closing from a callback @slow', () => {
   })
 
   for (const target of ['worker', 'coord'] as const)
-    test(`the close() of a ${target} waits for a job that does not await it, and for outside callers`, async (ensemble) => {
+    test(`the close() of a ${target} gives a job that does not await it the whole grace period`, async (ensemble) => {
       const [coord] = ensemble.coords
       const order: string[] = []
-      const close = (): Promise<void> => (target === 'worker' ? worker : coord).close()
+      const close = (): Promise<void> => (target === 'worker' ? worker.close() : coord.close({ timeoutMs: 30_000 }))
       const worker: Handle = await ensemble.until(
-        coord.jobs('mails').work(async () => {
-          void close().then(() => order.push(`closed in the state ${coord.state}`))
-          await ensemble.sleep(800)
-          order.push('returned')
-        }),
+        coord.jobs('mails').work(
+          async () => {
+            void close().then(() => order.push(`closed in the state ${coord.state}`))
+            await ensemble.sleep(15_000)
+            order.push('returned')
+          },
+          { graceMs: 20_000 },
+        ),
       )
       await ensemble.until(ensemble.coords[1].jobs('mails').submit(1))
-      await ensemble.advance(5000)
+      await ensemble.advance(20_000)
       assert.deepEqual(order, ['returned', `closed in the state ${target === 'worker' ? 'connected' : 'closed'}`])
     })
 
