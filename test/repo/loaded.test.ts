@@ -34,8 +34,9 @@ describe('the main entry point @slow', () => {
     const outputs = [...loaded].map((path) => metafile.outputs[path])
     const inputs = outputs.flatMap((output) => Object.keys(output?.inputs ?? {}))
     assert.ok(inputs.includes('lib/runtime/member.ts'))
+    // `share` and its store are loaded eagerly, because `import()` would wait for a busy thread pool.
     assert.deepEqual(
-      inputs.filter((input) => /^(lib\/(share|thread)|adapters\/storage-file)\/|remote-link/.test(input)),
+      inputs.filter((input) => /^(lib\/(thread|testing)|adapters\/(zookeeper|operator|cli))\//.test(input)),
       [],
     )
   })
