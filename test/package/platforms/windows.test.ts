@@ -48,11 +48,8 @@ function createApplication(folder: string): void {
   cpSync(join(import.meta.dirname, 'windows-checks.mjs'), join(folder, 'windows-checks.mjs'))
 }
 
-/** Lists the files of a build, without the chunks, whose names are hashes. */
 const listBuild = (folder: string): string[] =>
-  readdirSync(join(folder, 'dist'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => !/[A-Z\d]{8}\.c?js$/.test(name))
-    .sort()
+  readdirSync(join(folder, 'dist'), { recursive: true, encoding: 'utf8' }).sort()
 
 describe('the package on Windows, under Wine', () => {
   let wine: Wine | undefined

@@ -108,6 +108,7 @@ function showUncaughtError(): void {
   const options = { cwd: folder, encoding: 'utf8', timeout: 30_000 } as const
   const { stderr } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], options)
   assert.match(stderr, /CoordError.*\/app/)
+  assert.match(stderr, /at .*embedded-coord.dist.lib.chunks.client\.js:\d+/)
   assert.ok(stderr.length < 4000, `${stderr.length} characters on the terminal`)
 }
 
@@ -147,7 +148,7 @@ describe('the packed package', () => {
   it('keeps the doc comment of every exported value in the CommonJS type declarations', checkComments)
   it('loads every entry point in each module system', loadEntries)
   it('installs the CLI', runCommand)
-  it('keeps the stderr output for an uncaught CoordError under 4,000 characters', showUncaughtError)
+  it('prints an uncaught CoordError in under 4,000 characters, with recognizable file names', showUncaughtError)
 
   const programs = [
     ['program.mjs'],
