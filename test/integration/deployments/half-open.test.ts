@@ -18,10 +18,11 @@ function connectionsPossible(): number {
   return typeof soft === 'number' ? Math.max(100, Math.floor((soft - 1000) / 2)) : 10_000
 }
 
+const perAddressMax = 64
 const wanted = Math.min(Number(process.env['CONNECTIONS'] ?? 10_000), connectionsPossible())
 
 describe('a member flooded with unauthenticated connections', () => {
-  it(`keeps accepting writes and new members, and eventually closes all ${wanted} idle connections`, async () => {
+  it(`keeps accepting writes and new members, holds 64 of ${wanted} idle connections, and closes those too`, async () => {
     await using world = new World()
     const ports = await freePorts(3)
     const [a, b, c] = founders(ports, {
@@ -50,12 +51,13 @@ describe('a member flooded with unauthenticated connections', () => {
       })
     await first.create('/count')
     let writes = 0
-    let most = 0
+    let kept = 0
     for (let count = 0; count < wanted; count += 500) {
       await Promise.all(Array.from({ length: Math.min(500, wanted - count) }, connectOne))
-      most = Math.max(most, open.size)
       await second.setData('/count', undefined)
       writes += 1
+      await until('the member has closed the connections beyond its limit', () => open.size <= perAddressMax)
+      kept = Math.max(kept, open.size)
     }
     const [port] = (await freePorts(1)) as [number]
     const peers = a?.peers ?? []
@@ -63,6 +65,7 @@ describe('a member flooded with unauthenticated connections', () => {
     assert.equal((await late.getData('/count', { consistency: 'linearizable' })).stat.version, writes)
     await until('all of them are closed', () => open.size === 0, 60_000)
     await first.setData('/count', undefined)
-    console.log(`      ${most} were open at once; ${writes} writes meanwhile`)
+    // Without the limit, the connections of a batch would stay open until they all time out.
+    assert.equal(kept, perAddressMax)
   })
 })

@@ -105,14 +105,12 @@ describe('the browser example in Chromium', () => {
       await client.queue('/orders').put(17)
       const { value } = await client.queue('/orders').take()
       await client.lock('/till')
-      // The error omits the holder if a busy machine delays the lookup for over a second.
-      let message = 'no holder is known'
-      for (let attempt = 0; attempt < 10 && message.includes('no holder is known'); attempt += 1)
-        message = await client.lock('/till', { timeoutMs: 100 }).catch((error) => error.message)
+      const code = await client.lock('/till', { timeoutMs: 100 }).catch((error) => error.code)
+      const { holders } = await client.lockStatus('/till')
       await client.close()
-      return [result, value, /held by this process/.test(message)].join()
+      return [result, value, code, holders.length].join()
     })`
-    assert.equal(await first.evaluate(use), 'sent to ann,17,true')
+    assert.equal(await first.evaluate(use), 'sent to ann,17,COORD_TIMEOUT,1')
   })
 
   it('reports a lock as lost when a frozen page resumes', async () => {

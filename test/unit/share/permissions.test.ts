@@ -55,10 +55,9 @@ describe('a shared directory with overly broad permissions', () => {
     await using second = await joinEnsemble({ share })
     assert.ok(await second.exists('/order'))
     const stored = readdirSync(join(share, 'store')).map((name) => join('store', name))
-    for (const name of ['.', 'host-1', 'store', ...stored]) {
-      const mode = lstatSync(join(share, name), { throwIfNoEntry: false })?.mode ?? 0
-      assert.equal(mode & 0o077, 0, name)
-    }
+    assert.ok(stored.length > 0)
+    for (const name of ['.', 'host-1', 'store', ...stored])
+      assert.equal(lstatSync(join(share, name)).mode & 0o077, 0, name)
   })
 
   it('is accepted and made private if it is an empty Kubernetes volume mounted with fsGroup', async () => {
