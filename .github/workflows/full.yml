@@ -12,7 +12,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
       - id: list
@@ -28,12 +28,12 @@ jobs:
     timeout-minutes: 45
     container:
       # .ci/run installs Debian packages. Some tests create namespaces, and some need an init process to reap orphans.
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --privileged --init --shm-size 1g
     env:
       CI_GROUP: ${{ matrix.group }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           # The Git install test needs the history.
           fetch-depth: 0
@@ -41,13 +41,13 @@ jobs:
       # The checkout belongs to the runner's user, but the container runs as root.
       - run: git config --system --add safe.directory '*'
       # Some steps install programs from conda-forge, such as actionlint and kube-apiserver.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
         with:
           init-shell: none
       - run: bash .ci/run "$CI_GROUP"
       - name: Keep the plans of failed simulations
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: plans-${{ strategy.job-index }}
           path: world-*.json
