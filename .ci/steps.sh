@@ -23,21 +23,23 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      # The full run covers everything that these two steps skip.
+      # The full run covers everything that these steps skip.
       simulated npm run test:slow -- --jobs 1 --skip archive-unreliable-store
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
-        --skip deleted-at-random --skip slow-links --skip close-during-burst --skip session-order/check
+        --skip deleted-at-random
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run world -- --start 1 --seeds 3
+      simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       simulated npm run sim -- --start 1 --seeds 10
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
+      simulated npx tsx test/simulation/placement/run.ts 4
       # The first two skipped files need openssl. The group `integration` runs everything that is skipped here.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
         --skip container-networks --skip certificate-checks --skip adapters/zookeeper/ --skip adapters/cli/
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
-        stores-of-releases /upgrade.test
+        stores-of-releases /upgrade.test adapters/cli/restore
       real_time npm run test:package -- first-steps doc-examples
       real_time npm start
       ;;
