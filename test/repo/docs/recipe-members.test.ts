@@ -1,0 +1,169 @@
+/**
+ * Checks the recipes' pages against api/current.txt. Every function, method, property and event must be in the first
+ * column of its page's table of members. Every field of an option or a result must appear in code on that page.
+ */
+import assert from 'node:assert/strict'
+import { textOf } from './pages.ts'
+
+interface Recipe {
+  /** The exported functions. Most are also methods of `coord`. */
+  readonly functions?: string
+  /** The types with methods, each with the variable name that the table uses for it. */
+  readonly handles?: Readonly<Record<string, string>>
+  /** Members of another page's handles that this table describes too. */
+  readonly shared?: string
+  /** The types of options and results. */
+  readonly data?: string
+}
+
+/** The recipes by their page in docs/guides. Lists are separated by spaces. */
+const recipes: Readonly<Record<string, Recipe>> = {
+  barriers: { functions: 'barrier doubleBarrier', handles: { Barrier: 'barrier', DoubleBarrier: 'part' } },
+  configuration: {
+    functions: 'cache treeCache',
+    handles: { Cache: 'cache', TreeCache: 'tree' },
+    data: 'Audience CacheChange CacheOptions PublishOptions Revision',
+  },
+  counters: {
+    functions: 'counter names',
+    handles: { Counter: 'counter', Names: 'names', WatchedName: 'view', Ids: 'ids' },
+    data: 'CounterGetOptions IdsOptions RebindOptions ResolveOptions',
+  },
+  'durable-steps': {
+    handles: { Step: 'step' },
+    shared: 'run.step run.sleep run.waitFor run.child job.send job.steps',
+    data: 'ChildJobOptions RetryJobOptions StepOptions StepStatus WaitForOptions',
+  },
+  'fencing-tokens': {
+    functions: 'sqlGuard fenceHeader fenceHeaders FenceGate',
+    handles: { FenceGate: 'gate' },
+    data: 'SqlGuard',
+  },
+  groups: {
+    functions: 'group',
+    handles: { Group: 'group', GroupView: 'view', GroupMembership: 'membership' },
+    data: 'GroupMember JoinGroupOptions WaitOptions',
+  },
+  jobs: {
+    functions: 'jobs',
+    handles: { Jobs: 'jobs', Job: 'job', JobRun: 'run', Worker: 'worker' },
+    data: `AttemptError FailedJobsOptions JobCounts JobScheduleOptions JobStatus JobWorkOptions JobsOptions ListedJob
+      PauseJobsOptions SubmitJobOptions`,
+  },
+  'key-value': {
+    functions: 'keyValue',
+    handles: { KeyValue: 'store' },
+    data: 'KeyValueAddOptions KeyValueDeleteOptions KeyValueGetOptions KeyValueSetOptions KeyValueSum',
+  },
+  'leader-election': {
+    functions: 'elect singleton',
+    handles: { Election: 'election', Held: 'term' },
+    data: 'ElectionOptions LeaderView',
+  },
+  locks: {
+    functions: 'lock lockAll lockStatus requestRelease semaphore tryLock withLock',
+    handles: { Lock: 'lock', MultiLock: 'all', Semaphore: 'semaphore' },
+    data: 'AcquireOptions Contender LockOptions LockStatus ProcessRecord ReleaseRequest ReleaseRequestOptions',
+  },
+  queues: {
+    functions: 'queue priorityQueue synchronousQueue',
+    handles: { Queue: 'queue', QueueItem: 'item', SynchronousQueue: 'channel' },
+    data: 'PutOptions',
+  },
+  'rate-limits': {
+    functions: 'rateLimit',
+    handles: { RateLimit: 'limiter' },
+    data: 'RateLimitAnswer RateLimitOptions RateLimitStatus UseOptions',
+  },
+  'run-once': { functions: 'runOnce', data: 'RunOnceOptions' },
+  schedules: {
+    functions: 'schedule claim',
+    handles: { Schedule: 'schedule', Firing: 'firing' },
+    data: 'ClaimOptions FiringRecord ScheduleOptions ScheduleTimes',
+  },
+  'service-discovery': {
+    functions: 'services strategyNames',
+    handles: { Services: 'services', Registration: 'registration', ServiceView: 'view' },
+    data: 'DrainOptions PickOptions PickedInstance ServiceDescription ServiceInstance ServiceUrl WatchServiceOptions',
+  },
+  topics: {
+    functions: 'topic',
+    handles: { Topic: 'topic', Subscription: 'subscription' },
+    data: 'MessageInfo SubscribeOptions',
+  },
+  workers: {
+    functions: 'workers policyNames',
+    handles: { Workers: 'workers', Worker: 'worker', SubmittedTask: 'task', TaskRun: 'run' },
+    data: 'SubmitOptions TaskStatus TaskWorkOptions WorkOptions WorkerStatus WorkersOptions WorkersStatus',
+  },
+}
+
+/** Types that only describe an argument that is documented elsewhere. */
+const argumentTypes = ['AnyRecipeTarget', 'RecipeTarget', 'ChildJobQueue', 'HandleOptions']
+/** recipes.md documents `signal` for all recipes, and upgrading.md lists the deprecated `ifValue`. */
+const commonFields = ['signal', 'ifValue']
+
+const report = textOf('api/current.txt')
+const matchesOf = (text: string, pattern: RegExp): string[] => [
+  ...new Set([...text.matchAll(pattern)].map(([, match = '']) => match)),
+]
+const wordsOf = (list = ''): string[] => list.split(/\s+/).filter((word) => word !== '')
+
+/** Matches the start of the report's lines about an exported object type. api/README.md describes the format. */
+const linesOf = (type: string): string => String.raw`^\.(?:/recipes)? type ${type}(?: <>)? \{[^}]*\}`
+const membersOf = (type: string): string[] => matchesOf(report, new RegExp(String.raw`${linesOf(type)} \.(\w+)`, 'gm'))
+const eventTypesOf = (type: string): string[] =>
+  matchesOf(report, new RegExp(String.raw`${linesOf(type)} extends EventEmitter<0>: = \S+ type (\w+)`, 'gm'))
+
+/** Returns `receiver.member`, `event name` or a function's name for everything in the first column of the table. */
+function documentedIn(page: string): string[] {
+  const [, table = ''] = /^\| Member \| Description \|\n((?:\|.*\n)+)/m.exec(page) ?? []
+  return matchesOf(table, /^\| (.+?) \|/gm).flatMap((cell) => {
+    let receiver = ''
+    return [...cell.matchAll(/`(?:coord\.|new )?(\w*)(\.\w+)?[^`]*`/g)].map(([, name = '', member = '']) => {
+      // A member without a receiver belongs to the previous one: `lock.held`, `.signal`.
+      receiver = name || receiver
+      return /^events? /.test(cell) ? `event ${name}` : `${receiver}${member}`
+    })
+  })
+}
+
+describe('the pages of the recipes', () => {
+  for (const [name, { functions, handles = {}, shared, data }] of Object.entries(recipes)) {
+    const page = textOf(`docs/guides/${name}.md`)
+
+    it(`list exactly the recipe's members in the table of ${name}.md`, () => {
+      const members = Object.entries(handles).flatMap(([type, receiver]) => {
+        assert.notDeepEqual(membersOf(type), [], `${type} is not in the API report`)
+        const events = eventTypesOf(type).flatMap(membersOf)
+        return [...membersOf(type).map((member) => `${receiver}.${member}`), ...events.map((event) => `event ${event}`)]
+      })
+      assert.deepEqual(new Set(documentedIn(page)), new Set([...wordsOf(functions), ...wordsOf(shared), ...members]))
+    })
+
+    it(`name every field of the options and results in ${name}.md`, () => {
+      const code = matchesOf(page, /`([^`\n]+)`/g).flatMap((span) => span.split(/\W+/))
+      const known = new Set([...code, ...commonFields])
+      const fields = wordsOf(data).flatMap((type) => membersOf(type).map((field) => ({ type, field })))
+      assert.deepEqual(
+        fields.filter(({ field }) => !known.has(field)),
+        [],
+      )
+    })
+  }
+
+  it('cover every export of embedded-coord/recipes', () => {
+    const covered = Object.values(recipes).flatMap(({ functions, handles = {}, data }) => [
+      ...wordsOf(functions),
+      ...Object.keys(handles).flatMap((type) => [type, ...eventTypesOf(type)]),
+      ...wordsOf(data),
+    ])
+    const values = matchesOf(report, /^\.\/recipes value (\w+): exported/gm)
+    const types = matchesOf(report, /^\.\/recipes type (\w+): exported/gm).filter((type) => membersOf(type).length > 0)
+    assert.ok(values.includes('lock') && types.includes('ServiceView'))
+    assert.deepEqual(
+      [...values, ...types].filter((name) => !covered.includes(name) && !argumentTypes.includes(name)),
+      [],
+    )
+  })
+})
