@@ -12,7 +12,7 @@ const port = await promisify(server.bindAsync).call(server, '127.0.0.1:0', Serve
 const registration = await coord.services.register('greeter', { address: '127.0.0.1', port })
 
 process.once('SIGTERM', async () => {
-  await registration.drain({ graceMs: 1000 })
+  await registration.drain({ graceMs: 1000, timeoutMs: 3000 })
   await promisify(server.tryShutdown).call(server)
   await coord.close()
 })

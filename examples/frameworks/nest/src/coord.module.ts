@@ -23,6 +23,6 @@ export class CoordModule implements OnApplicationShutdown {
   constructor(@Inject(COORD) private readonly coord: Coord) {}
 
   onApplicationShutdown(): Promise<void> {
-    return this.coord.close({ timeoutMs: 5000 })
+    return this.coord.close({ timeoutMs: 2000 })
   }
 }
