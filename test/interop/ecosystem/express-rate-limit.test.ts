@@ -202,7 +202,7 @@ describe('express-rate-limit', () => {
     complaints.length = 0
   })
 
-  // The titles match rows of docs/guides/from-redis.md.
+  // The claims of docs/guides/from-redis.md and rate-limits.md.
   describe('compared with rate-limit-redis', () => {
     const client = useRedisClient(() => packages().createClient)
     const redisStore = (prefix: string, to = client()): object =>

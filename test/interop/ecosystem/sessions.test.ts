@@ -255,7 +255,7 @@ const ofExpress: Rows = {
 }
 
 /**
- * The rows of docs/guides/from-redis.md: the steps, their result with connect-redis, and their result with
+ * The claims of the manual about sessions: the steps, their result with connect-redis, and their result with
  * `sessionStore` if it differs.
  */
 const lines: Readonly<
