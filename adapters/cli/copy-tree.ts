@@ -13,7 +13,7 @@ import { type Deletion, deleteChildren } from './delete-tree.ts'
 import { changeData, nextNumberOf, raiseNextNumber, versionStepsMax } from './node-counters.ts'
 import {
   isEphemeral,
-  isOwn,
+  isReservedChild,
   joined,
   nodesAtOnce,
   parentOf,
@@ -285,7 +285,7 @@ class TreeCopy {
   async #deleteOthers(path: string, known: ReadonlySet<string>): Promise<void> {
     const { to, isDry = false, rules, denied } = this.#options
     const there = await to.getChildren(path).catch(ignoring('COORD_NO_NODE'))
-    const others = (there?.children ?? []).filter((name) => !known.has(name) && !isOwn(path, name))
+    const others = (there?.children ?? []).filter((name) => !known.has(name) && !isReservedChild(path, name))
     const deletion: Deletion = {
       to,
       denied,

@@ -47,7 +47,7 @@ export const moved = (path: string, from: string, to: string): string =>
 export const parentOf = (path: string): string => path.slice(0, Math.max(1, path.lastIndexOf('/')))
 
 /** Whether a child is `/zookeeper`, where each ensemble keeps its own configuration and quotas. */
-export const isOwn = (path: string, name: string): boolean => path === '/' && name === 'zookeeper'
+export const isReservedChild = (path: string, name: string): boolean => path === '/' && name === 'zookeeper'
 
 /**
  * Yields the nodes of a tree in batches. A node comes in a later batch than its parent, and siblings come in the listed
@@ -62,7 +62,12 @@ export async function* walkTree(
     const at = joined(root, path)
     try {
       const { children, stat } = await client.getChildren(at)
-      return { path, parent, stat, children: at === '/' ? children.filter((name) => !isOwn(at, name)) : children }
+      return {
+        path,
+        parent,
+        stat,
+        children: at === '/' ? children.filter((name) => !isReservedChild(at, name)) : children,
+      }
     } catch (error) {
       if (path !== '' && hasCode(error, 'COORD_NO_NODE')) return undefined
       if (denied === undefined || !hasCode(error, 'COORD_NO_AUTH')) throw error

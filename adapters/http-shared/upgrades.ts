@@ -123,14 +123,14 @@ const offersWebSocket = ({ method, headers }: IncomingMessage): boolean =>
 function emitFirst(server: AnyServer, take: (upgrade: Upgrade) => boolean): () => boolean {
   const emitting = server as unknown as { emit: Emit }
   const { emit } = emitting
-  const isOwn = Object.hasOwn(server, 'emit')
+  const hasOwnEmit = Object.hasOwn(server, 'emit')
   const emitOthers: Emit = function (event, ...args) {
     return (event === 'upgrade' && take(args as unknown as Upgrade)) || Reflect.apply(emit, this, [event, ...args])
   }
   emitting.emit = emitOthers
   return () => {
     if (emitting.emit !== emitOthers) return false
-    if (isOwn) emitting.emit = emit
+    if (hasOwnEmit) emitting.emit = emit
     else Reflect.deleteProperty(server, 'emit')
     return true
   }

@@ -24,11 +24,11 @@ export function pageFiles(): Promise<PageFiles> {
 const notice = '/* Contains preact (MIT, (c) 2015-present Jason Miller) and htm (Apache-2.0, (c) 2018 Google Inc.). */'
 
 async function bundlePage(): Promise<PageFiles> {
-  const parent = join(import.meta.dirname, 'browser')
+  const folder = join(import.meta.dirname, 'browser')
   const { build } = await import('esbuild')
   const { outputFiles } = await build({
-    entryPoints: [join(parent, 'page.ts'), join(parent, 'page.css')],
-    outdir: parent,
+    entryPoints: [join(folder, 'page.ts'), join(folder, 'page.css')],
+    outdir: folder,
     bundle: true,
     minify: true,
     write: false,
@@ -39,9 +39,9 @@ async function bundlePage(): Promise<PageFiles> {
   })
   const built = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))?.text ?? ''
   return {
-    'page.html': { type: 'text/html; charset=utf-8', text: await readFile(join(parent, 'page.html'), 'utf8') },
+    'page.html': { type: 'text/html; charset=utf-8', text: await readFile(join(folder, 'page.html'), 'utf8') },
     'page.js': { type: 'text/javascript; charset=utf-8', text: built('.js') },
     'page.css': { type: 'text/css; charset=utf-8', text: built('.css') },
-    'icon.svg': { type: 'image/svg+xml', text: await readFile(join(parent, 'icon.svg'), 'utf8') },
+    'icon.svg': { type: 'image/svg+xml', text: await readFile(join(folder, 'icon.svg'), 'utf8') },
   }
 }

@@ -322,8 +322,8 @@ export class Cluster {
 
   #onMessage(envelope: Envelope): void {
     const { sender, zxid, sequence, bytes } = envelope
-    const isOwn = sender === this.#serverId
-    if (this.history !== undefined || !isOwn) {
+    const isFromThisServer = sender === this.#serverId
+    if (this.history !== undefined || !isFromThisServer) {
       // A reply to another server matters only for its position, like a `hello`.
       const isForeign = (recipientOf(bytes) ?? this.#serverId) !== this.#serverId
       const message: Message = isForeign ? { type: 'hello' } : decodeMessage(bytes)
@@ -331,14 +331,14 @@ export class Cluster {
       if (message.type === 'claim') {
         const session = this.history?.takeSession(message.nsp, message.pid)
         // Every server removes the session, and the claiming server answers its own request with it.
-        if (isOwn)
+        if (isFromThisServer)
           this.#requests.onReply(sender, { type: 'response', to: sender, request: sequence, values: [session] })
-      } else if (!isOwn) {
+      } else if (!isFromThisServer) {
         // An exception in the application's listeners must not affect the rest of the batch.
         callListener(() => this.#dispatch(message, envelope))
       }
     }
-    if (isOwn) this.#requests.onCommitted(sequence, zxid)
+    if (isFromThisServer) this.#requests.onCommitted(sequence, zxid)
   }
 
   /** Handles another server's message. */

@@ -5,7 +5,7 @@ import type { ComponentChild } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { EventView, RecentAction } from '../answers.ts'
 import { usePage } from './context.ts'
-import { clock, duration, plural, withoutRandomness } from './format.ts'
+import { clock, duration, plural, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
 import { type Incident, incidentsOf, stateOf } from './incidents.ts'
 import { Author, Path, Section, View } from './section.ts'
@@ -58,7 +58,7 @@ function Line({ of: { lead, state, events }, now }: { of: Incident; now: number 
 }
 
 const textOf = ({ text, cause }: EventView): string =>
-  cause === undefined ? withoutRandomness(text) : `${withoutRandomness(text)} (${cause})`
+  cause === undefined ? withoutGeneratedNames(text) : `${withoutGeneratedNames(text)} (${cause})`
 
 export function Events(): ComponentChild {
   return html`<${View} title="Events" note="of this member" command=${['events']}>

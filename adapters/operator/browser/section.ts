@@ -4,7 +4,7 @@ import { processName } from '../../../lib/operator/process-name.ts'
 import type { ChangeView, ProcessView } from '../answers.ts'
 import { commandLine } from './action.ts'
 import { hrefOf } from './address.ts'
-import { count, withoutRandomness } from './format.ts'
+import { count, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
 import { type Cells, type TableProps, table, written } from './table.ts'
 
@@ -114,6 +114,6 @@ type Recorded = Pick<ChangeView, 'by' | 'reason'>
 
 /** Renders a path as a link to the tree view. */
 export function Path({ of: path }: { of: string }): ComponentChild {
-  const short = withoutRandomness(path)
+  const short = withoutGeneratedNames(path)
   return html`<a class="mono" href=${hrefOf(path)} title=${short === path ? undefined : path}>${short}</a>`
 }

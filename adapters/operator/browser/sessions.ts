@@ -4,7 +4,7 @@ import { processName } from '../../../lib/operator/process-name.ts'
 import type { ProcessList, SessionList } from '../answers.ts'
 import { hrefIn } from './address.ts'
 import { usePage } from './context.ts'
-import { clock, count, duration, plural, withoutRandomness } from './format.ts'
+import { clock, count, duration, plural, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
 import { age } from './kind.ts'
 import { firstOf, Path, Process, Section, View } from './section.ts'
@@ -47,7 +47,7 @@ function Processes(): ComponentChild {
       lost.length > 0 &&
       html`<${Section} title="Recently lost"><ul class="stack">${lost.map(
         ({ number, at, text }) =>
-          html`<li key=${number}><time>${clock(at, now)}</time> ${withoutRandomness(text)}</li>`,
+          html`<li key=${number}><time>${clock(at, now)}</time> ${withoutGeneratedNames(text)}</li>`,
       )}</ul><//>`
     }
   <//>`

@@ -25,7 +25,7 @@ export function Tree({ of: path = '/' }: { of: string | undefined }): ComponentC
   return html`<${View} title="Tree" command=${['get', path]}>
     <${Crumbs} path=${path} />
     <div class="tree">
-      <${Children} key=${parent.current} folder=${parent.current} path=${path} />
+      <${Children} key=${parent.current} parent=${parent.current} path=${path} />
       <${Node} key=${`node ${path}`} path=${path} node=${node} />
     </div>
   <//>`
@@ -48,7 +48,7 @@ function Crumbs({ path }: { path: string }): ComponentChild {
 const pageSize = 200
 
 /** Lists the children of a node in name order, and loads further pages on request. */
-function Children({ folder: parent, path }: { folder: string; path: string }): ComponentChild {
+function Children({ parent, path }: { parent: string; path: string }): ComponentChild {
   const [children, setChildren] = useState<readonly ChildView[]>([])
   const [total, setTotal] = useState<number | undefined>(undefined)
   const [from, setFrom] = useState('')

@@ -36,7 +36,7 @@ export class PackedChanges implements ChangeList {
     return this.#blocks.length * blockLength + this.#last.length
   }
 
-  /** The changes without the long runs of deletions. */
+  /** The changes that are still objects. It omits the packed blocks, which contain only deletions. */
   get abridged(): TreeChange[] {
     return [...this.#blocks, this.#last].flatMap((block) => (Array.isArray(block) ? block : []))
   }

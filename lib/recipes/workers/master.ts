@@ -70,7 +70,7 @@ export interface WritePlanner {
    */
   next(operationsMax: number, times: Times): readonly PlannedWrite[]
   /** Marks writes as failed, so that the affected tasks and workers are replanned at time `at`. */
-  retryAt(planner: readonly PlannedWrite[], at: number): void
+  retryAt(writes: readonly PlannedWrite[], at: number): void
 }
 
 /** Specifies the nodes that a master watches and the planner that it uses. */
@@ -206,8 +206,8 @@ export class Master {
    */
   async #beginTimes({ session, path, token }: WaiterNode, signal: AbortSignal): Promise<() => Times> {
     const { clock } = this.#context
-    const check = { type: 'setData', path, data: (await session.getData(path, { signal })).data } as const
-    const [{ stat }] = await session.multi([check], { ifHeld: { path, token }, signal })
+    const rewrite = { type: 'setData', path, data: (await session.getData(path, { signal })).data } as const
+    const [{ stat }] = await session.multi([rewrite], { ifHeld: { path, token }, signal })
     const ahead = Math.min(stat.mtime, clock.wallNow()) - clock.now()
     return () => ({ now: clock.now(), wall: ahead + clock.now(), begun: stat.mzxid })
   }

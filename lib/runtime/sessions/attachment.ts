@@ -121,7 +121,7 @@ export class Attachment {
     result: RequestResult,
     session: { readonly isOpening: boolean; readonly isLogged: boolean },
   ): AttachOutcome {
-    if (!this.#isOwn(request)) {
+    if (!this.#isForThisAttachment(request)) {
       const isNewer = result.type === 'attached' && result.generation > this.#generation
       return { kind: this.#state === 'attached' && isNewer ? 'superseded' : 'ignored' }
     }
@@ -148,7 +148,7 @@ export class Attachment {
     return this.#takesOver
   }
 
-  #isOwn(request: OpeningRequest): boolean {
+  #isForThisAttachment(request: OpeningRequest): boolean {
     if (request.type === 'createSession') return !this.#takesOver
     return this.#takesOver && request.generation === this.#generation
   }

@@ -96,7 +96,7 @@ export class LostSessions {
       const { id, passwordHash, expiringGeneration } = predecessor
       const session = sessions.get(id)
       // Only a client's own attachments set `endsWithLife`. The owner id would not reveal a takeover by the same process.
-      if (session?.owner?.endsWithLife !== true || !sessions.isOwn(id, passwordHash)) {
+      if (session?.owner?.endsWithLife !== true || !sessions.hasPassword(id, passwordHash)) {
         wait.predecessors.delete(predecessor)
         erase(this.#successors, id, successor)
         continue

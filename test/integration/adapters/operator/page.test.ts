@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { EventView, WorkList } from '../../../../adapters/operator/answers.ts'
 import { addressOf, hrefIn, hrefOf } from '../../../../adapters/operator/browser/address.ts'
-import { withoutRandomness } from '../../../../adapters/operator/browser/format.ts'
+import { withoutGeneratedNames } from '../../../../adapters/operator/browser/format.ts'
 import { incidentsOf } from '../../../../adapters/operator/browser/incidents.ts'
 import { archiveLagText, leaseAgeText, leaseWarnings } from '../../../../adapters/operator/browser/lease.ts'
 import { troublesOf } from '../../../../adapters/operator/browser/troubles.ts'
@@ -43,14 +43,14 @@ describe('the dashboard', () => {
 
   it('shows lock paths without their generated sequential node names', () => {
     const node = '63ed2f3af5c05a50e75b92bf8fc709dc__lock__0000000012'
-    assert.equal(withoutRandomness(`deleted: /locks/a/${node}, /b/${node}`), 'deleted: /locks/a, /b')
-    assert.equal(withoutRandomness('/jobs/a/workers/63ed2f3af5c05a50e75b92bf8fc709dc'), '/jobs/a/workers')
+    assert.equal(withoutGeneratedNames(`deleted: /locks/a/${node}, /b/${node}`), 'deleted: /locks/a, /b')
+    assert.equal(withoutGeneratedNames('/jobs/a/workers/63ed2f3af5c05a50e75b92bf8fc709dc'), '/jobs/a/workers')
     assert.equal(
-      withoutRandomness('/customers/63ed2f3af5c05a50e75b92bf8fc709dc'),
+      withoutGeneratedNames('/customers/63ed2f3af5c05a50e75b92bf8fc709dc'),
       '/customers/63ed2f3af5c05a50e75b92bf8fc709dc',
     )
-    assert.equal(withoutRandomness('/orders/order-0000000012'), '/orders/order-0000000012')
-    assert.equal(withoutRandomness(`/${node}`), `/${node}`)
+    assert.equal(withoutGeneratedNames('/orders/order-0000000012'), '/orders/order-0000000012')
+    assert.equal(withoutGeneratedNames(`/${node}`), `/${node}`)
   })
 
   const bootstrapLease = {
