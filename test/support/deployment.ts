@@ -1,7 +1,7 @@
 /** Named members on a virtual clock and network, each of which can start with its own list of peers. */
 import assert from 'node:assert/strict'
 import type { Coord, JoinOptions, Warning, WarningCode } from '../../lib/index.ts'
-import { type Machine, World } from '../../lib/testing/world.ts'
+import { type Machine, World, type WorldOptions } from '../../lib/testing/world.ts'
 
 export interface StartOptions extends JoinOptions {
   /** The label of the data directory, or `memory`. A member keeps one directory per label. */
@@ -9,15 +9,14 @@ export interface StartOptions extends JoinOptions {
 }
 
 export class Deployment implements AsyncDisposable {
-  readonly world: World = new World({
-    seed: 1,
-    network: { delayMs: { min: 1, max: 1 } },
-    syncMs: 0,
-    clockDrift: 0,
-    join: { valueEncoding: 'json' },
-  })
+  readonly world: World
   readonly #machines = new Map<string, Machine>()
   readonly #warnings: (Warning & { readonly name: string })[] = []
+
+  constructor(inner?: WorldOptions['inner']) {
+    const network = { delayMs: { min: 1, max: 1 } }
+    this.world = new World({ seed: 1, network, syncMs: 0, clockDrift: 0, join: { valueEncoding: 'json' }, inner })
+  }
 
   /** Starts or restarts the members in `names`. Both lists are separated by spaces. */
   async start(names: string, peers: string, options: StartOptions = {}): Promise<void> {

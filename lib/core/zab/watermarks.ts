@@ -8,8 +8,8 @@
  * reconnects on a new link, so its old promise no longer counts. By the time the leader is established, a quorum has
  * acknowledged NEWLEADER, and those acks set watermarks.
  *
- * A member whose log ends below its watermark must not vote under its old identity. It gets a new id and is
- * resynchronized (runtime/member.ts). The loss goes undetected if no member that recorded the watermark is reachable.
+ * A member whose log ends below its watermark must not vote under its old identity (outdated-store.ts). It cannot detect
+ * the loss while no member that recorded the watermark is reachable.
  */
 
 import { epochOf, type Zxid, zxidZero } from '../../base/zxid.ts'
@@ -26,6 +26,17 @@ export interface MemberWatermark extends AckWatermark {
   readonly id: MemberId
 }
 
+/** A store's epochs and last zxid when a process opened it, and the first `epoch` that the process then led alone. */
+export interface SoleStart {
+  readonly epoch: number
+  readonly accepted: number
+  readonly current: number
+  readonly lastZxid: Zxid
+}
+
+/** Checkpoints and snapshots keep the watermarks of former members, up to this total, in case their old stores return. */
+export const watermarksKeptMax = 256
+
 export class AckWatermarks {
   readonly #byId = new Map<MemberId, AckWatermark>()
 
@@ -38,9 +49,7 @@ export class AckWatermarks {
   }
 
   note(id: MemberId, watermark: AckWatermark): void {
-    const known = this.#byId.get(id)
-    const isLater = known === undefined || watermark.epoch > known.epoch
-    if (isLater || (watermark.epoch === known.epoch && watermark.zxid > known.zxid)) this.#byId.set(id, watermark)
+    if (isEarlier(this.#byId.get(id), watermark)) this.#byId.set(id, watermark)
   }
 
   /** Records the watermarks in a batch header. `configuration` must be the configuration that precedes the batch. */
@@ -60,10 +69,20 @@ export class AckWatermarks {
     })
   }
 
-  /** Returns the watermarks of the current members. */
+  /** Returns the watermarks of the current members, and of the most recent former members. */
   list(isMember: (id: MemberId) => boolean): readonly MemberWatermark[] {
-    return [...this.#byId].filter(([id]) => isMember(id)).map(([id, watermark]) => ({ id, ...watermark }))
+    const all = Array.from(this.#byId, ([id, watermark]) => ({ id, ...watermark }))
+    const current = all.filter(({ id }) => isMember(id))
+    const former = all
+      .filter(({ id }) => !isMember(id))
+      .sort((a, b) => Number(isEarlier(a, b)) - Number(isEarlier(b, a)))
+    return current.concat(former.slice(0, Math.max(0, watermarksKeptMax - current.length)))
   }
+}
+
+/** Whether the first watermark is missing, or precedes the second. */
+export function isEarlier(first: AckWatermark | undefined, second: AckWatermark): boolean {
+  return first === undefined || first.epoch < second.epoch || (first.epoch === second.epoch && first.zxid < second.zxid)
 }
 
 /**

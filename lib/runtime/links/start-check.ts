@@ -1,18 +1,22 @@
 /**
  * Keeps a starting member from serving beside another ensemble, and from joining the wrong one. The core waits while
- * this check tries the addresses in `peers`. It applies to three kinds of member:
+ * this check tries the addresses in `peers`. It applies to four kinds of member:
  *
  * - `alone`: the only member of its ensemble, which needs no peer to serve. It fails if any address leads to another
  *   ensemble.
  * - `newList`: one of several members, with a list that its ensemble has not adopted. It fails only if most addresses
  *   lead to one other ensemble, so that a single misconfigured process cannot stop a rolling restart.
+ * - `soleVoter`: the only voter among several members. It gives them the chance to reveal that its store is an old copy
+ *   (core/zab/outdated-store.ts).
  * - `blank`: a process without data, which then chooses among the ensembles that it has found.
  *
  * Any other member with a wrong store finds no quorum. The check never changes a store.
  */
 import { otherEnsembleRemedy, otherEnsembleText } from '../../base/ensemble-text.ts'
 import type { Peer } from '../../core/peer.ts'
+import { contactsOf } from '../../core/zab/membership/contacts.ts'
 import { otherEnsemblesOf, proposesFounders } from '../../core/zab/membership/other-ensembles.ts'
+import { isSoleVoter } from '../../core/zab/quorum.ts'
 import type { Link, Zab } from '../../core/zab/zab.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { PeerLinks } from './peer-links.ts'
@@ -26,7 +30,7 @@ export interface StartCheckContext {
   failed(reason: string): void
 }
 
-type Kind = 'alone' | 'newList' | 'blank'
+type Kind = 'alone' | 'newList' | 'soleVoter' | 'blank'
 
 /** The wait of one second is counted in polls, so that a blocked event loop does not use it up. */
 const polling = { intervalMs: 50, count: 20 } as const
@@ -47,7 +51,8 @@ export class StartCheck {
     this.#zab = zab
     this.#context = context
     this.#isAloneSinceStart = kind === 'alone'
-    const hasPeers = context.addresses()?.some((address) => address !== zab.self.address) ?? true
+    const listed = context.addresses()
+    const hasPeers = listed === undefined || this.#withMembers(listed).some((address) => address !== zab.self.address)
     if (kind === undefined || !hasPeers || (isReopened && kind !== 'blank')) return
     this.#kind = kind
     peer.awaitPeers(kind === 'blank' ? 'toJoin' : 'toServe')
@@ -66,6 +71,12 @@ export class StartCheck {
     this.#timer?.cancel()
   }
 
+  /** Adds the addresses of the other members, if this member can serve without them. */
+  #withMembers(listed: readonly string[]): readonly string[] {
+    const zab = this.#zab
+    return isSoleVoter(zab.configurations.active, zab.id) ? [...new Set([...listed, ...contactsOf(zab)])] : listed
+  }
+
   #pollLater(): void {
     this.#timer = this.#context.clock.setTimer(polling.intervalMs, () => {
       this.#polls += 1
@@ -77,16 +88,17 @@ export class StartCheck {
   #checkPeers(kind: Kind): void {
     const zab = this.#zab
     const { links } = this.#context
-    const listed = this.#context.addresses()
+    // A sole voter does not depend on discovery to find the other members.
+    const listed = this.#context.addresses() ?? (kind === 'soleVoter' ? [] : undefined)
     if (listed === undefined) return
-    const peers = listed
+    const peers = this.#withMembers(listed)
       .filter((address) => address !== zab.self.address && links.memberReachedAt(address) !== 'self')
       .map((address) => ({ address, link: this.#linkAt(address) }))
     const other = otherEnsemblesOf(
       zab,
-      peers.flatMap(({ link }) => link ?? []),
+      peers.flatMap(({ address, link }) => (link !== undefined && listed.includes(address) ? link : [])),
     ).find(({ addresses }) => kind === 'alone' || addresses.length * 2 > listed.length)
-    if (other !== undefined && kind !== 'blank') {
+    if (other !== undefined && (kind === 'alone' || kind === 'newList')) {
       const { cluster } = zab.membershipState
       this.#fail(`this member cannot start, because ${otherEnsembleText(cluster, other)}. ${otherEnsembleRemedy}`)
       return
@@ -102,8 +114,8 @@ export class StartCheck {
   }
 
   /**
-   * Detects a copy of a store from before its ensemble grew. It has the same cluster id and can lead alone, in a higher
-   * epoch, so the others would follow it at their next election.
+   * Detects a copy of a store from before its ensemble grew, even if the others no longer have a watermark for it. It
+   * has the same cluster id and can lead alone, in a higher epoch.
    */
   #rejectOldCopy(): void {
     const zab = this.#zab
@@ -135,7 +147,8 @@ function kindOf(zab: Zab): Kind | undefined {
   if (zab.lease !== undefined) return undefined
   if (zab.membershipState.presence === 'blank') return 'blank'
   if (isAlone(zab)) return 'alone'
-  return zab.options.founders.length > 0 && proposesFounders(zab) ? 'newList' : undefined
+  if (zab.options.founders.length > 0 && proposesFounders(zab)) return 'newList'
+  return isSoleVoter(zab.configurations.active, zab.id) ? 'soleVoter' : undefined
 }
 
 function isAlone({ membershipState, isVoter, configurations }: Zab): boolean {

@@ -11,7 +11,13 @@ import type { SnapshotHead } from '../../core/zab/state-machine.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { StoredState } from '../../ports/storage.ts'
 import { decodeBatch } from '../../wire/log.ts'
-import { decodeEpochs, decodeMembershipState, decodeSnapshotHead, readRecords } from '../../wire/stored.ts'
+import {
+  decodeEpochs,
+  decodeMembershipState,
+  decodeSnapshotHead,
+  decodeSoleStarts,
+  readRecords,
+} from '../../wire/stored.ts'
 import { clockBoundIn } from './clock-note.ts'
 import { doubtIn } from './doubt-note.ts'
 
@@ -71,11 +77,13 @@ export class Recovery {
     const head = this.#head
     const epochs = values.get('epochs')
     const membershipState = values.get('belonging')
+    const soleStarts = values.get('starts')
     return {
       epochs: epochs === undefined ? undefined : decodeEpochs(epochs),
       membershipState: membershipState === undefined ? undefined : decodeMembershipState(membershipState),
       configurations: head?.configurations,
       watermarks: head?.marks,
+      soleStarts: soleStarts === undefined ? undefined : decodeSoleStarts(soleStarts),
       state: head === undefined ? undefined : new ReplicatedState(this.#restoration.finish()),
       doubtedAt: doubtIn({ values }),
       clock: clockBoundIn({ values }, this.#handlers.clock),

@@ -1,7 +1,9 @@
 /** Mistakes in a configuration, with real sockets and stores. deployments/configuration-changes has many more. */
 import assert from 'node:assert/strict'
+import { cp } from 'node:fs/promises'
 import { ClassicLevel } from 'classic-level'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { webSocketTransport } from '../../../adapters/transport-websocket/index.ts'
 import { type Coord, type JoinOptions, joinEnsemble, setWarningHandler } from '../../../lib/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
@@ -50,6 +52,55 @@ describe('a changed configuration', () => {
     const peers = coords.map(({ member }) => member.address).join()
     const { code, out } = await runCli(['status', '--json', '--timeout', '50', '--peers', peers], {})
     assert.deepEqual([code, JSON.parse(out).otherEnsembles[0].clusterId], [6, coords[1]?.member.clusterId])
+  })
+
+  it('fails `status` for two leaders of one ensemble that only the command reaches', async () => {
+    const [elsewhere = 0, ...ports] = await freePorts(4)
+    const start = (port: number, index: number) =>
+      join({
+        name: `m${index}`,
+        listen: { port },
+        peers: ports.map(urlOf),
+        storage: new FileStorage(folder.at(`${index}`)),
+      })
+    const [first, second] = (await Promise.all(ports.map(start))) as [Coord<unknown>, Coord<unknown>]
+    await first.transferLeadership('m0')
+    await first.reconfigure({ voters: 1 })
+    await first.close()
+    await cp(folder.at('0'), folder.at('data'), { recursive: true })
+    const grown = await start(ports[0] as number, 0)
+    await grown.reconfigure({ voters: 3 })
+    await until('three members vote', () => second.member.members.every(({ voter }) => voter))
+    await grown.close()
+    await second.sync()
+    const transport = Object.assign(webSocketTransport({ listen: { port: elsewhere } }), {
+      dial: () => Promise.reject(new Error('no route')),
+    })
+    await join({ name: 'm0', transport, storage: store() })
+    const peers = `${second.member.address},${urlOf(elsewhere)}`
+    const { code, out } = await runCli(['status', '--timeout', '50', '--peers', peers], {})
+    assert.deepEqual([code, /has split/.test(out)], [6, true], out)
+  })
+
+  it("keeps an observer's newer data beside an old copy of the only voter, so that it can be restored", async () => {
+    const ports = await freePorts(2)
+    const peers = [urlOf(ports[0] as number)]
+    const start = (directory: string, options?: JoinOptions) =>
+      join({ listen: { port: ports[0] as number }, peers, storage: new FileStorage(folder.at(directory)), ...options })
+    await (await start('data')).close()
+    await cp(folder.at('data'), folder.at('copy'), { recursive: true })
+    const voter = await start('data')
+    const observer = await join({ listen: { port: ports[1] as number }, peers })
+    await observer.create('/orders', 42)
+    await voter.close()
+    // The copy knows no other address, so it may serve until the observer has connected.
+    const copy = await start('copy').catch((failure: Error) => ({ failure }))
+    await until('the copy has stopped', () => copy.failure !== undefined)
+    assert.match(copy.failure?.message ?? '', /old copy.*snapshot FILE/)
+    const restoreFrom = folder.at('saved')
+    assert.equal((await runCli(['snapshot', restoreFrom, '--peers', observer.member.address], {})).code, 0)
+    await observer.close({ timeoutMs: 0 })
+    assert.equal((await (await start('new', { restoreFrom })).getData('/orders')).data, 42)
   })
 
   it('shows the new address of a growing member in `status`', async () => {

@@ -86,6 +86,9 @@ export class CoreWorld extends VirtualWorld {
   attachments = 0
   /** The session that most recently moved to another member. */
   lastMoved: SimSession | undefined
+  /** Whether invariants are checked and logs are recorded, which ends when an old copy starts (old-copy.ts). */
+  isChecked = true
+  isCheckpointing = true
   /** The invariants that implement each hook. */
   readonly #hooks = new Map<keyof Invariant, readonly Invariant[]>()
   #durableChanges = 0
@@ -159,12 +162,13 @@ export class CoreWorld extends VirtualWorld {
   noteDurable(member: SimMember): void {
     this.#durableChanges += 1
     const { checkpointEvery } = this.options
-    if (checkpointEvery > 0 && this.#durableChanges % checkpointEvery === 0) member.checkpoint()
+    if (this.isCheckpointing && checkpointEvery > 0 && this.#durableChanges % checkpointEvery === 0) member.checkpoint()
   }
 
   // Checks
 
   check<K extends keyof Invariant>(hook: K, ...args: CheckArguments<K>): void {
+    if (!this.isChecked) return
     for (const invariant of this.#hooks.get(hook) ?? []) {
       const handler = invariant[hook] as (world: CoreWorld, ...rest: unknown[]) => void
       handler.call(invariant, this, ...args)

@@ -17,6 +17,7 @@ export const marks: Readonly<Record<string, string>> = {
   'heartbeat.provesDisk': 'a sole voter verifies its disk before it confirms a heartbeat',
   'client.overtaken': 'a write overtakes an earlier write of its session',
   'client.silent': 'a client disappears without closing its session',
+  'copy.restored': 'a store is replaced with an old copy',
   'discovery.followerAhead': 'a prospective leader learns that a follower has a more recent log',
   'discovery.laterPromise': 'an established leader is joined by a member that promised a later epoch',
   'divergence.cleared': 'a returning voter breaks a tie, and a doubtful member becomes sound',
@@ -37,6 +38,8 @@ export const marks: Readonly<Record<string, string>> = {
   'deliver.entrySliced': 'a single entry takes more than one turn to apply',
   'founding.refused': 'a founder rejects a prepare request',
   'log.trimmed': 'old batches are trimmed from memory',
+  'marks.forgotten': 'a member learns that its store lacks acknowledged entries, and is repaired',
+  'marks.stopped': 'a sole voter learns that its store is an old copy, and stops',
   'membership.admitted': 'newcomers become observers',
   'membership.forgotten': 'observers are removed after a long absence',
   'membership.givenUp': 'a leader reverts a configuration change that cannot be committed',
@@ -49,6 +52,7 @@ export const marks: Readonly<Record<string, string>> = {
   'stopped.late': 'a process stops after its stop request times out',
   'session.leaderStalled': 'an established leader stalls and extends the session deadlines',
   'sync.diff': 'a learner is synchronized with a DIFF',
+  'sync.leaderRejected': 'a learner rejects a leader that lacks committed entries',
   'sync.sliced': 'sending the missing log to a learner takes more than one turn',
   'sync.installed': 'a learner installs a snapshot',
   'store.hangs': 'a prospective leader steps down because its store hangs',
@@ -84,8 +88,6 @@ export const defences: Readonly<Record<string, string>> = {
     'test/behaviour/ensembles/membership.test.ts: stops a surviving durable member with an error after all initial members crash',
   'membership.founders':
     'scenarios/configuration.ts: the list of bootstrap members can be changed one address at a time',
-  'marks.forgotten':
-    'test/behaviour/ensembles/damaged-store.test.ts: makes a member rejoin under a new id when its store has lost entries that it acknowledged',
   'store.behind':
     'scenarios/hanging-stores.ts: a member whose store falls far behind abandons its role unless it is needed for a quorum',
   'store.hangsInPartition':

@@ -43,6 +43,7 @@ export function jobOf(token: number, change: PersistChange): DiskJob {
 export class DiskImage {
   epochs: Epochs | undefined
   membershipState: MembershipState | undefined
+  soleStarts: PersistChange['soleStarts']
   snapshot: StoredSnapshot | undefined
   /** The stored doubt, as the runtime records it (runtime/store/doubt-note.ts). */
   doubtedAt: Zxid | undefined
@@ -57,6 +58,7 @@ export class DiskImage {
     const copy = new DiskImage()
     copy.epochs = this.epochs
     copy.membershipState = this.membershipState
+    copy.soleStarts = this.soleStarts
     copy.snapshot = this.snapshot
     copy.doubtedAt = this.doubtedAt
     copy.clock = this.clock
@@ -102,6 +104,7 @@ export class DiskImage {
     if (change.doubtedAt !== undefined && change.doubtedAt !== zxidZero) this.doubtedAt = change.doubtedAt
     if (change.clock !== undefined) this.clock = change.clock
     if (change.epochs !== undefined) this.epochs = change.epochs
+    if (change.soleStarts !== undefined) this.soleStarts = change.soleStarts
     if (change.membershipState !== undefined) this.membershipState = change.membershipState
   }
 
@@ -117,6 +120,7 @@ export class DiskImage {
       membershipState: this.membershipState,
       configurations: this.snapshot?.configurations,
       watermarks: this.snapshot?.marks,
+      soleStarts: this.soleStarts,
       state: this.snapshot === undefined ? undefined : stateFrom(this.snapshot.records),
       batches: [...this.batches],
       doubtedAt: this.doubtedAt,

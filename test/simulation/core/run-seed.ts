@@ -7,6 +7,7 @@ import { CoreWorld, type Watching, type CoreWorld as World } from './core-world.
 import { allConfigurations, Faults, healingMs, isFounded } from './faults.ts'
 import { Violation } from './invariants/invariant.ts'
 import { isTrueQuorum } from './invariants/quorum.ts'
+import { copyOf, restoreOldCopy, type StoreCopy } from './old-copy.ts'
 import { type Schedule, scheduleOf } from './schedule.ts'
 import type { SimMember } from './sim-member.ts'
 
@@ -37,6 +38,8 @@ export function runSchedule(schedule: Schedule, watching: Watching = {}): SeedRe
       if (member?.isUp === true) member.host.act(event)
     })
   }
+  const copies: StoreCopy[] = []
+  if (schedule.copiedAt !== undefined) world.at(schedule.copiedAt, () => copies.push(...world.members.map(copyOf)))
   world.run(chaosMs)
   if (schedule.healsToCore) healToCore(world, faults, schedule.isHardCore === true)
   faults.stop()
@@ -46,6 +49,7 @@ export function runSchedule(schedule: Schedule, watching: Watching = {}): SeedRe
   } catch (error) {
     if (!(error instanceof Violation && error.invariant === 'Liveness' && needsOperator(world))) throw error
   }
+  if (copies.length > 0 && !world.marks.has('world.brokenLink')) restoreOldCopy(world, copies)
   return {
     seed: options.seed,
     virtualMs: world.now,

@@ -26,6 +26,8 @@ export interface Schedule {
   readonly healsToCore: boolean
   /** Whether the quorum that heals first excludes the leader if possible, while some other members' disks hang. */
   readonly isHardCore?: boolean | undefined
+  /** If set, the stores are copied at this time, and the run ends with the restore of an old copy (old-copy.ts). */
+  readonly copiedAt?: number | undefined
 }
 
 /** One seed in twenty tests divergence, with few other faults. */
@@ -61,7 +63,13 @@ export function scheduleOf(seed: number): Schedule {
     addTakeovers(takeovers, names, chaosMs, faults, actions)
   }
   applyTheme(theme, new Prng(seed, 'own'), { members, chaosMs, faults, actions })
-  return { options, startsAt, faults, actions, chaosMs, healsToCore, ...(theme === 'core' ? { isHardCore: true } : {}) }
+  const copies = new Prng(seed, 'copies')
+  const mayCopy = members.length > 1 && members.every(({ isDurable, alias }) => isDurable && alias === undefined)
+  return {
+    ...{ options, startsAt, faults, actions, chaosMs, healsToCore },
+    ...(theme === 'core' ? { isHardCore: true } : {}),
+    ...(mayCopy && copies.chance(0.5) ? { copiedAt: round(copies.real(0, chaosMs)) } : {}),
+  }
 }
 
 /** Generates a schedule in which a member diverges amid crashes, partitions and stalls. */
@@ -343,7 +351,7 @@ function actionsOf(random: Prng, names: readonly string[], options: WorldOptions
 export function stringifySchedule(schedule: Schedule, more: object = {}): string {
   const plain = (_key: string, value: unknown): unknown => (value instanceof Uint8Array ? { bytes: [...value] } : value)
   const line = (value: unknown): string => `    ${JSON.stringify(value, plain)}`
-  const { options, startsAt, faults, actions, chaosMs, healsToCore, isHardCore } = schedule
+  const { options, startsAt, faults, actions, chaosMs, healsToCore, isHardCore, copiedAt } = schedule
   const list = (items: readonly unknown[]): string =>
     items.length === 0 ? '[]' : `[\n${items.map(line).join(',\n')}\n  ]`
   const fields = Object.entries({
@@ -351,6 +359,7 @@ export function stringifySchedule(schedule: Schedule, more: object = {}): string
     chaosMs,
     healsToCore,
     ...(isHardCore === true ? { isHardCore } : {}),
+    ...(copiedAt === undefined ? {} : { copiedAt }),
     startsAt,
   }).map(([key, value]) => `  ${JSON.stringify(key)}: ${JSON.stringify(value)}`)
   const { members, ...rest } = options

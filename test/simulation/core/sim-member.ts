@@ -123,7 +123,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
     this.#pausedMs = 0
     this.crashAfterSteps = undefined
     this.host = new SimHost(this.#world, this)
-    recordStart(this.#world, this, this.disk.image)
+    if (this.#world.isChecked) recordStart(this.#world, this, this.disk.image)
     this.#world.trace(this, 'starts')
     this.receive({ type: 'tick', lateMs: 0 })
     this.host.start()
@@ -195,7 +195,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
     if (this.isSuperseded) this.#beginAnotherLife()
     if (!this.isUp) return
     if (this.#owesCheckpoint && this.checkpoint()) this.#owesCheckpoint = false
-    recordProgress(this.#world, this, peer)
+    if (this.#world.isChecked) recordProgress(this.#world, this, peer)
     this.#world.check('onStep', this)
     if (this.crashAfterSteps !== undefined) {
       this.crashAfterSteps -= 1
@@ -216,7 +216,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
       case 'persist':
         this.#world.check('onPersist', this, output.change)
         this.#world.frozen(output.change.append)
-        recordChange(this.#world, this, output.change)
+        if (this.#world.isChecked) recordChange(this.#world, this, output.change)
         return
       case 'readReady':
         this.host.onReadReady(output.id, output.zxid)
@@ -243,11 +243,16 @@ export class SimMember extends VirtualMember<MemberSpec> {
         return
       case 'applied':
         this.#world.check('onApplied', this, output.applied)
-        this.host.onApplied(output.applied)
+        if (this.#world.isChecked) this.host.onApplied(output.applied)
         return
       default:
         return
     }
+  }
+
+  protected override onStoreOutdated(reason: string): void {
+    if (this.#world.isChecked) super.onStoreOutdated(reason)
+    this.crash()
   }
 
   protected override send(to: MemberId, message: Message): void {

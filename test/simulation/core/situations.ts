@@ -5,7 +5,7 @@
 import { defaultOptions } from './core-world.ts'
 import type { FaultEvent } from './faults.ts'
 import { Prng } from './prng.ts'
-import { divergenceOf, type Schedule } from './schedule.ts'
+import { divergenceOf, type Schedule, scheduleOf } from './schedule.ts'
 import { inTime, round, specsOf } from './specs.ts'
 import type { ActionEvent } from './workload.ts'
 
@@ -87,4 +87,12 @@ const slowCatchUp: Situation = (seed) => {
 /** Maps consecutive seeds to the divergence schedules, which are every twentieth seed. */
 const divergence: Situation = (seed) => divergenceOf(20 * seed - 9)
 
-export const situations: Readonly<Record<string, Situation>> = { fastObservers, slowCatchUp, divergence }
+/** Maps each seed to the next schedule that ends with the restore of an old copy. */
+const oldCopies: Situation = (seed) => {
+  for (let next = 100 * seed; ; next += 1) {
+    const schedule = scheduleOf(next)
+    if (schedule.copiedAt !== undefined) return schedule
+  }
+}
+
+export const situations: Readonly<Record<string, Situation>> = { fastObservers, slowCatchUp, divergence, oldCopies }

@@ -271,8 +271,12 @@ export abstract class VirtualMember<Spec extends VirtualSpec = VirtualSpec> exte
       this.#world.mark(output.outcome.code === undefined ? 'asked.done' : 'asked.refused')
       asked?.answered?.(output.outcome)
     }
-    if (output.type === 'forgotten')
-      throw new Violation('Marks', `${this.name} is told that it has forgotten: ${output.reason}`)
+    if (output.type === 'forgotten' || (output.type === 'refused' && output.code === 'COORD_CLUSTER_DIFFERS'))
+      this.onStoreOutdated(output.reason)
+  }
+
+  protected onStoreOutdated(reason: string): void {
+    throw new Violation('Marks', `${this.name} is told that it has forgotten: ${reason}`)
   }
 
   protected override persist(token: number, change: PersistChange): void {

@@ -19,6 +19,8 @@ export interface Plan {
   readonly isHealthy?: boolean
   /** Whether the seed chooses small values for the library's thresholds (test/support/thresholds). */
   readonly hasSmallThresholds?: boolean
+  /** When the copy of a store is taken that is restored at the end of the run (old-copy.ts). */
+  readonly oldCopy?: number | 'one voter' | 'lagging voter'
   readonly faults: readonly Fault[]
   readonly clients: readonly ClientPlan[]
   readonly holders: readonly HolderPlan[]

@@ -4,6 +4,7 @@
  */
 import { Random } from '../../../lib/testing/random.ts'
 import { machines } from './machines.ts'
+import { oldCopies } from './old-copy.ts'
 import { operatedWorkloads } from './operators/index.ts'
 import type { ClientPlan, Fault, FaultKind, HolderPlan, Operation, Plan, WatcherPlan } from './plan.ts'
 import { strays } from './strays.ts'
@@ -415,6 +416,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   operators,
   deploys,
   strays,
+  oldCopies,
   machines,
   thresholds,
 }

@@ -1,14 +1,18 @@
 /**
  * Recognizes the members of other ensembles. Ensembles never merge: a member that starts beside another ensemble fails
  * (runtime/links/start-check.ts), and a member that already serves keeps serving and warns.
+ *
+ * A store that has gone back in time can split an ensemble into two histories with one cluster id. The leader of the
+ * other history then counts as another ensemble.
  */
 import { areSameFounders } from '../configuration.ts'
 import type { MessageOf } from '../message.ts'
+import { isServing } from '../roles.ts'
 import type { Link, Zab } from '../zab.ts'
 
 /** A different ensemble to which this member is connected. The two share neither locks nor data. */
 export interface OtherEnsemble {
-  /** The id of that ensemble. */
+  /** The id of that ensemble. It is this ensemble's own id if an old copy of a store has split the ensemble. */
   readonly clusterId: string
   /** The addresses of its members to which this member is connected. */
   readonly addresses: readonly string[]
@@ -25,11 +29,29 @@ export function isForeign({ membershipState }: Zab, { presence }: Link): boolean
   )
 }
 
+/** Notes which peers lead beside this member's leader. Runs after any step that may have changed a role. */
+export function noteRivals(zab: Zab): void {
+  const { role } = zab
+  const leader = isServing(role) ? (role.name === 'following' ? role.leader.id : zab.id) : undefined
+  for (const link of zab.links.values()) {
+    const { notification, peer } = link
+    const isRival = leader !== undefined && notification?.role === 'leading' && notification.epoch > 0
+    link.rivalSince = isRival && peer.id !== leader ? (link.rivalSince ?? zab.now) : undefined
+    // A peer that has joined this member's history may lead it again.
+    if (leader !== undefined && !isRival) link.isOutdated = undefined
+  }
+}
+
+/** Whether the peer leads another history of this ensemble. A deposed leader steps down within `syncLimitMs`. */
+function isSplitOff({ now, options }: Zab, { isOutdated, rivalSince = now }: Link): boolean {
+  return isOutdated === true || now - rivalSince > 2 * options.timing.syncLimitMs
+}
+
 /** Returns the other ensembles to which the given links lead. */
 export function otherEnsemblesOf(zab: Zab, links: Iterable<Link>): readonly OtherEnsemble[] {
   const found = new Map<string, Set<string>>()
   for (const link of links) {
-    if (link.presence === undefined || !isForeign(zab, link)) continue
+    if (link.presence === undefined || !(isForeign(zab, link) || isSplitOff(zab, link))) continue
     const { cluster } = link.presence
     found.set(cluster, (found.get(cluster) ?? new Set<string>()).add(link.peer.address))
   }

@@ -95,6 +95,7 @@ export function resetElectionState(link: Link): void {
   link.notification = undefined
   link.heldFollowerInfo = undefined
   link.announcedNotification = undefined
+  link.isOutdated = undefined
   link.missingVoters = undefined
   link.announcedMissingVoters = undefined
 }

@@ -87,5 +87,6 @@ export function invariantNames(): readonly string[] {
     'LinearizableRead',
     'HeldSessions',
     'OneOwner',
+    'OldCopy',
   ]
 }

@@ -30,8 +30,17 @@ describe('per-voter acknowledgement high-water marks', () => {
     assert.deepEqual(marks.of(a.id), { epoch: 3, zxid: zxidOf(2, 4) }, 'a log may have been cut by a later leader')
     assert.deepEqual(marks.header(configuration, 3), [zxidOf(2, 4), zxidZero])
     const list = marks.list((id) => id === b.id)
-    assert.deepEqual(list, [{ id: b.id, epoch: 2, zxid: zxidOf(1, 9) }])
+    assert.deepEqual(list, [
+      { id: b.id, epoch: 2, zxid: zxidOf(1, 9) },
+      { id: a.id, epoch: 3, zxid: zxidOf(2, 4) },
+    ])
     assert.deepEqual(new AckWatermarks(list).of(b.id), marks.of(b.id))
+  })
+
+  it('are kept for every current member, and for the most recent former members', () => {
+    const all = Array.from({ length: 300 }, (_, epoch) => ({ id: memberIdFrom(`m${epoch}`), epoch, zxid: zxidZero }))
+    const kept = new AckWatermarks(all).list((id) => id === all[0]?.id)
+    assert.deepEqual(kept, [all[0], ...all.slice(45).reverse()])
   })
 
   const mark = { epoch: 3, zxid: zxidOf(3, 7) }
