@@ -19,7 +19,7 @@ import { bytes, copied, cutText, natural, oneOf, optional, type Schema, struct, 
 export const handshakeBytesMax = 4096
 /**
  * The version of the protocol between members. Members with different protocol versions do not connect, so increment it
- * only for changes that older versions cannot read. "Versions" in lib/README.md lists the compatible changes, and
+ * only for changes that older versions cannot read. lib/VERSIONS.md lists the compatible changes, and
  * test/unit/wire/golden.test.ts detects format changes.
  */
 export const protocolVersion = 1

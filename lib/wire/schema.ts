@@ -135,7 +135,7 @@ export interface Struct<T extends object> extends Schema<T> {
 /**
  * Creates a schema for a struct whose fields are encoded in declaration order. Trailing undefined fields are omitted,
  * so a new version can append optional fields, and older readers keep working as long as those fields are unset
- * (lib/README.md, "Versions").
+ * (lib/VERSIONS.md).
  *
  * `make` is an optional specialized decoder for structs that are frequent variants of a union. It builds the whole
  * object, including the discriminant, twice as fast as the generic decoder. Its `count` argument is the number of

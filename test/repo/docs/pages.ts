@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 export const root: string = join(import.meta.dirname, '../../..')
 
-/** The files in a folder of the manual and its subfolders. docs/site holds only the site generator. */
+/** The files in a folder and its subfolders. docs/site holds only the site generator. */
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`
@@ -13,12 +13,9 @@ const pagesIn = (folder: string): string[] =>
 
 export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   .concat(pagesIn('docs'))
+  .concat(pagesIn('lib'))
   .concat(
-    'lib/README.md',
-    'lib/GLOSSARY.md',
-    'lib/core/lease/README.md',
-    'lib/runtime/archive/README.md',
-    'lib/runtime/grace/README.md',
+    'adapters/README.md',
     'test/README.md',
     'test/package/README.md',
     'test/interop/bootstrap-lease/README.md',
