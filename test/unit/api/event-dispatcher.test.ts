@@ -14,9 +14,9 @@ describe('the event dispatcher', () => {
 
   /**
    * Delivers items and returns the order in which the application observes them. Each reply resolves a promise with a
-   * long chain of continuations.
+   * long chain of continuations. The `later` items arrive as soon as the microtask queue is empty.
    */
-  async function orderOf(items: readonly SessionItem[]): Promise<string[]> {
+  async function orderOf(items: readonly SessionItem[], later: readonly SessionItem[] = []): Promise<string[]> {
     const seen: string[] = []
     const deliver = (item: SessionItem): undefined => {
       if (item.kind === 'reply') {
@@ -34,6 +34,9 @@ describe('the event dispatcher', () => {
       (callback) => clock.afterMicrotasks(callback),
       new TurnBudget(clock),
     )
+    clock.afterMicrotasks(() => {
+      for (const item of later) dispatcher.push(item)
+    })
     for (const item of items) dispatcher.push(item)
     await new Promise((resolve) => setImmediate(resolve))
     return seen
@@ -55,6 +58,10 @@ describe('the event dispatcher', () => {
   it('delivers replies in order, ahead of a later state change', async () => {
     const state: SessionItem = { kind: 'state', state: 'lost', reason: 'test', seen: zxidZero }
     assert.deepEqual(await orderOf([reply(1), reply(2), state]), ['reply 1', 'reply 2', 'lost'])
+  })
+
+  it('holds an event back for a reply that arrives just before the wait for an earlier reply ends', async () => {
+    assert.deepEqual(await orderOf([reply(1)], [reply(2), event('/a')]), ['reply 1', 'reply 2', 'event /a'])
   })
 
   it('reports idle only after the code that awaits the last reply has resumed', async () => {
