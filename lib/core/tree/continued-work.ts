@@ -1,5 +1,8 @@
-/** The transactions that a budget exempts (pressure.ts). Part of the log format, and also used by clients. */
+/** The rules of the budgets (pressure.ts) that clients use too. They are part of the log format. */
 import type { MultiOperation } from './operation.ts'
+
+/** The size from which a queue is long. */
+export const backlog = { bytes: 0x10_0000, bytesPerNode: 512 } as const
 
 /**
  * Whether a transaction continues running work: it is fenced, moves a node or registers a process. ZooKeeper clients

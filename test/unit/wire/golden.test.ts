@@ -63,6 +63,12 @@ for (const frame of Object.values(handshakes)) add(`handshake ${frame.type}`, fr
 for (const [index, batch] of batches.entries()) add(`stored batch ${index + 1}`, batch, encodeBatch, decodeBatch)
 add('stored epochs', stored.epochs, store.encodeEpochs, store.decodeEpochs)
 add('stored belonging', stored.membershipState, store.encodeMembershipState, store.decodeMembershipState)
+add(
+  'stored sole starts',
+  [{ epoch: 9, accepted: 4, current: 3, lastZxid: stored.snapshotHead.zxid }],
+  store.encodeSoleStarts,
+  store.decodeSoleStarts,
+)
 add('stored snapshot head', stored.snapshotHead, store.encodeSnapshotHead, store.decodeSnapshotHead)
 add('stored records', records, store.encodeRecords, decodeRecords)
 add('stored sessions with owners', ownedSessions, store.encodeRecords, decodeRecords)

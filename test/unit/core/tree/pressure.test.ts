@@ -8,7 +8,7 @@ const under = (isFull: boolean) => ({ stamp: { pressure: { isFull, budget: '' } 
 describe('the thresholds of rejections', () => {
   it('count a queue as long from 1 MiB, with 512 bytes per item', () => {
     const rejects = (childBytes: number): boolean =>
-      rejectsWork(under(false), { numChildren: 2047, childBytes } as Znode)
+      rejectsWork(under(false), undefined, { numChildren: 2047, childBytes } as Znode)
     assert.deepEqual([rejects(511), rejects(512)], [false, true])
   })
 
