@@ -17,11 +17,14 @@ import type { Link, Zab } from './zab.ts'
  * headers still show what a quorum has acknowledged.
  */
 export function provenCommit({ committed, configurations, log, watermarks }: Zab): Zxid {
-  // A leader may revert a pending configuration change, whoever has acknowledged it.
-  if (configurations.pending !== undefined) return committed
-  const epoch = epochOf(log.last)
+  const { pending, active } = configurations
+  // A leader may revert a pending configuration change, whoever has acknowledged it. The batches before it need only a
+  // quorum of the old configuration.
+  const last = pending === undefined ? log.last : log.lastBatchEndUpTo(zxidBefore(pending.zxid))
+  if (last === undefined || last <= committed) return committed
+  const epoch = epochOf(last)
   const acknowledged = reachedByQuorum(
-    configurations.active,
+    active.slice(0, 1),
     (id) => {
       const watermark = watermarks.of(id)
       return watermark?.epoch === epoch ? watermark.zxid : undefined
@@ -29,7 +32,7 @@ export function provenCommit({ committed, configurations, log, watermarks }: Zab
     committed,
   )
   if (acknowledged === undefined) return committed
-  return acknowledged < log.last ? acknowledged : log.last
+  return acknowledged < last ? acknowledged : last
 }
 
 /**
@@ -54,7 +57,8 @@ export function lacksCommitted(zab: Zab, { zxid, configurations, marks }: Messag
   const voters = configurations.findLast(({ settledAt }) => settledAt !== undefined)?.configuration.voters ?? []
   return (isComplete ? configuration.voters : voters).some(({ id }) => {
     const watermark = recorded.of(id)
-    return watermark !== undefined && isEarlier(known.of(id), watermark)
+    if (watermark === undefined || (!isComplete && known.of(id) === undefined)) return false
+    return isEarlier(known.of(id), watermark)
   })
 }
 

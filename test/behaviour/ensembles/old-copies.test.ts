@@ -1,5 +1,9 @@
 /** One store that goes back in time never costs the other members their data. */
 import assert from 'node:assert/strict'
+import { zxidZero } from '../../../lib/base/zxid.ts'
+import type { MessageOf } from '../../../lib/core/zab/message.ts'
+import { lacksCommitted } from '../../../lib/core/zab/outdated-leader.ts'
+import type { MemberWatermark } from '../../../lib/core/zab/watermarks.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
@@ -24,6 +28,8 @@ describe('LG15: an old copy of a store @slow', () => {
     deployment.until(make(deployment.coord(name)))
   const read = async (name: string): Promise<unknown> =>
     (await call(name, (coord) => coord.getData('/orders', { consistency: 'linearizable' }))).data
+
+  const zabOf = (name: string) => deployment.machine(name).member?.peer?.zab ?? assert.fail(name)
 
   /** Starts three members, and copies the store of `a` while it is one of `voters` voters. */
   async function takeCopy(
@@ -136,7 +142,7 @@ describe('LG15: an old copy of a store @slow', () => {
       await deployment.stop('c')
       await deployment.advance(4000)
       await write('a', 'new')
-      const logEnd = () => deployment.machine('b').member?.peer?.zab.log.last
+      const logEnd = () => zabOf('b').log.last
       const before = logEnd()
       await restore('a b')
       await deployment.start('a c', abc, options)
@@ -165,6 +171,36 @@ describe('LG15: an old copy of a store @slow', () => {
       for (const name of ['a', 'b', 'c']) assert.ok(warned.has(name), name)
     })
   }
+
+  it('cannot make a member discard writes that precede a pending configuration change', async () => {
+    await takeCopy(3)
+    await deployment.stop('c')
+    await deployment.advance(4000)
+    await write('a', 'new')
+    deployment.launch('d', abc).catch(() => {})
+    const { configurations, log } = zabOf('b')
+    while (configurations.pending === undefined || log.durable !== log.last) await deployment.advance(1)
+    await restore('a b d')
+    await deployment.start('a c', abc)
+    await deployment.start('b', abc, { waitFor: 'start' })
+    await deployment.advance(10_000)
+    assert.match(deployment.coord('b').explain().reason, /has split/)
+  })
+
+  it('is not suspected behind a snapshot that omits a watermark, as those of 0.6.0 do', async () => {
+    await takeCopy(3, { compatibleWith: '0.6.0' })
+    await write('a', 'new')
+    const [leader, learner] = [zabOf('a'), zabOf('b')]
+    const zxid = leader.committed
+    const snapshot = { zxid, configurations: leader.configurations.at(zxid) } as MessageOf<'snapshot'>
+    const marks = leader.watermarks.list(() => true)
+    const isRejected = (change: (mark: MemberWatermark) => MemberWatermark[]): boolean =>
+      lacksCommitted(learner, {
+        ...snapshot,
+        marks: marks.flatMap((mark) => (mark.id === zabOf('c').id ? change(mark) : mark)),
+      })
+    assert.deepEqual([isRejected(() => []), isRejected((mark) => [{ ...mark, zxid: zxidZero }])], [false, true])
+  })
 
   it('is recognized by its older configuration if a member keeps no log to compare', async () => {
     await takeCopy(3, { tail: 0 })
