@@ -192,7 +192,8 @@ describe('LG15: an old copy of a store @slow', () => {
     await write('a', 'new')
     const [leader, learner] = [zabOf('a'), zabOf('b')]
     const zxid = leader.committed
-    const snapshot = { zxid, configurations: leader.configurations.at(zxid) } as MessageOf<'snapshot'>
+    const configurations = leader.configurations.at(zxid)
+    const snapshot = { type: 'snapshot', zxid, configurations } as unknown as MessageOf<'snapshot'>
     const marks = leader.watermarks.list(() => true)
     const isRejected = (change: (mark: MemberWatermark) => MemberWatermark[]): boolean =>
       lacksCommitted(learner, {
