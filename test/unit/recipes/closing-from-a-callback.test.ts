@@ -18,8 +18,7 @@ const recipes: Record<string, (client: Client<unknown>, callback: Callback) => H
   job: (client, callback) => client.jobs('mails').work((_, { signal }) => callback(signal)),
   step: (client, callback) => client.jobs('mails').work((_, run) => run.step('send', ({ signal }) => callback(signal))),
   task: (client, callback) => client.workers('/tasks').work((_, { signal }) => callback(signal)),
-  'schedule run': (client, callback) =>
-    client.schedule('report', { everyMs: 20_000 }, ({ signal }) => callback(signal)),
+  'schedule run': (client, callback) => client.schedule('report', { everyMs: 5000 }, ({ signal }) => callback(signal)),
 }
 
 const closers: Record<string, (handle: Handle, namespace: Client<unknown>, coord: Coord<unknown>) => Promise<void>> = {
@@ -58,7 +57,8 @@ describe('closing from a callback @slow', () => {
         await ensemble.advance(200)
         await ensemble.until(Promise.resolve(start(others, async () => void laterRuns++)))
         await ensemble.advance(40_000)
-        assert.ok(waitedMs < 1600, `${waitedMs}`)
+        const hasLimit = target.includes('coord') || (target === 'its handle' && recipe !== 'schedule run')
+        assert.ok(waitedMs < (hasLimit ? 1600 : 10_100), `${waitedMs}`)
         assert.deepEqual([runs, laterRuns > 0], [1, recipe === 'schedule run'])
         assert.equal(coord.state === 'closed', target.includes('coord'))
         assert.doesNotMatch(warnings.messages.join(), /still|waited/)
@@ -91,6 +91,34 @@ describe('closing from a callback @slow', () => {
       await ensemble.advance(20_000)
       assert.deepEqual(order, ['returned', `closed in the state ${target === 'worker' ? 'connected' : 'closed'}`])
     })
+
+  test('a job that does not await the close() of its coord has almost the whole timeout', async (ensemble) => {
+    const [coord, other] = ensemble.coords
+    const order: string[] = []
+    await ensemble.until(
+      coord.jobs('mails').work(async () => {
+        void coord.close({ timeoutMs: 10_000 }).then(() => order.push('closed'))
+        await ensemble.sleep(8000)
+        order.push('returned')
+        return 'sent'
+      }),
+    )
+    const job = await ensemble.until(other.jobs('mails').submit(1))
+    assert.equal(await ensemble.until(job.result()), 'sent')
+    await ensemble.advance(2000)
+    assert.deepEqual(order, ['returned', 'closed'])
+  })
+
+  test('a schedule run that does not await close() has seconds to stop', async (ensemble) => {
+    const order: string[] = []
+    const report = ensemble.coords[0].schedule('report', { everyMs: 5000 }, async () => {
+      void report.close().then(() => order.push('closed'))
+      await ensemble.sleep(9000)
+      order.push('returned')
+    })
+    await ensemble.advance(20_000)
+    assert.deepEqual(order, ['returned', 'closed'])
+  })
 
   test('callers wait for the other jobs but not for each other, and then get their own grace period', async (ensemble) => {
     const [coord] = ensemble.coords
