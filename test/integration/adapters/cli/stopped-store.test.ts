@@ -140,7 +140,15 @@ describe('snapshot --store', () => {
     assert.deepEqual(await restoredNames(), ['two'])
   })
 
+  it('rejects --sublevel for a store that is in none', async () => {
+    await using db = new ClassicLevel(folder.at('data'))
+    await fill({ storage: db })
+    await db.close()
+    assert.match((await save('--sublevel', 'coord')).error, /omit --sublevel/)
+  })
+
   it('rejects a directory without a store, a damaged store, and a member together with --store', async () => {
+    assert.match((await save()).error, /which does not exist/)
     mkdirSync(folder.at('data'))
     assert.match((await save()).error, /holds no store/)
     assert.deepEqual(readdirSync(folder.at('data')), [])
