@@ -16,6 +16,7 @@ const links = ['首页', 'link'.padEnd(300, 'k')]
 export const childJobs: WorkloadFactory = (world) => {
   const pagesOf = (life: Life) => life.coord.jobs<number, number>(name, { acl })
   let isSubmitting = true
+  const submitters = new Set<Life>()
   let crawled = 0
   const crawl = async (life: Life, depth: number, run: JobRun): Promise<number> => {
     const counts = await Promise.all(
@@ -32,6 +33,7 @@ export const childJobs: WorkloadFactory = (world) => {
   }
   const submit = async (life: Life): Promise<void> => {
     const cache = life.coord.keyValue('cache', { acl })
+    submitters.add(life)
     while (isSubmitting && !world.isEnding) {
       const depth = world.random.between(1, 2)
       try {
@@ -45,6 +47,7 @@ export const childJobs: WorkloadFactory = (world) => {
       await life.sleep(1_000, 8_000)
       await tolerate(Promise.all(links.map((key) => cache.set(key, depth))))
     }
+    submitters.delete(life)
   }
   return {
     run: async (life) => {
@@ -54,6 +57,8 @@ export const childJobs: WorkloadFactory = (world) => {
       await world.eventually('a crawl has finished', async () => crawled > 0, 600_000)
       isSubmitting = false
       const areDone = async (): Promise<boolean> => {
+        if ([...submitters].some((life) => !life.isOver)) return false
+        await world.observer.sync()
         const { waiting, running } = await world.observer.jobs(name).counts()
         return waiting + running === 0
       }

@@ -365,6 +365,8 @@ export class Faults {
     const { coord, process } = machine
     if (coord === undefined || coord.state === 'closed' || machine.process.isPaused || !this.#mayStop(machine))
       return false
+    // The remaining voters might all be members that are about to lose their state.
+    if (kind === 'leave' && this.#leaving.size > 0) return false
     this.#keptDown.add(machine)
     this.#noteId(machine, process)
     if (!machine.disk.durable) this.#leaving.add(machine)

@@ -35,18 +35,26 @@ export function fifo(replay: Replay): void {
 function checkOutcomes({ history }: Replay): void {
   const calls = new Map(history.calls.map((call) => [call.id, call]))
   const lastSettled = new Map<number, Call>()
+  const lastWrites = new Map<number, Call>()
+  // A write that waits for a view may settle after later calls, except for writes.
+  const withViews = new Set(history.calls.filter(readsViews).map(({ stream }) => stream))
   for (const outcome of history.outcomes) {
     const call = calls.get(outcome.call)
     if (call?.reply === undefined || call.isCancelled || call.isRepeat === true || !isServed(call.reply.result))
       continue
     // `close` does more than its call.
     if (call.request.kind === 'write' && call.request.operation.type === 'closeSession') continue
-    const last = lastSettled.get(call.stream)
+    const isWrite = call.request.kind === 'write'
+    const last = (isWrite && withViews.has(call.stream) ? lastWrites : lastSettled).get(call.stream)
     if (last !== undefined && last.order > call.order)
       throw new Violation('G2', `call ${call.id} settled after the later call ${last.id}`, outcome.order)
-    lastSettled.set(call.stream, call)
+    if (call.order > (lastSettled.get(call.stream)?.order ?? 0)) lastSettled.set(call.stream, call)
+    if (isWrite) lastWrites.set(call.stream, call)
   }
 }
+
+const readsViews = ({ request }: Call): boolean =>
+  request.kind === 'read' && 'path' in request.read && request.read.path.startsWith('/recipes/')
 
 /** Whether a write was not evaluated because it was out of order or its session had expired or moved. */
 function isRefused(result: RequestResult): boolean {
