@@ -24,7 +24,7 @@ export const sealKey: string = `${prefix}seal`
 export const manifestKey: string = `${prefix}manifest`
 export const valuePrefix: string = `${prefix}value/`
 export const logPrefix: string = `${prefix}log/`
-const snapshotPrefix = `${prefix}snapshot/`
+export const snapshotPrefix: string = `${prefix}snapshot/`
 
 const downwards = (number: number): string => (0xffff_ffff - number).toString(16).padStart(8, '0')
 

@@ -176,6 +176,27 @@ describe('a shortage of disk space @slow', () => {
     assert.ok(checkpoints > 0)
   })
 
+  it('starts no checkpoint that cannot fit while the log takes the remaining space', async () => {
+    const free = [100 * MiB]
+    setFreeBytes(free)
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })
+    const [coord] = ensemble.coords
+    coord.member.on('warning', () => {})
+    await ensemble.until(
+      coord.create('/a', new Uint8Array(900_000)).then(() => coord.create('/b', new Uint8Array(5000))),
+    )
+    let [left, stages] = [400_000, 0]
+    onCommit(({ stage, append = [] }) => {
+      stages += Number(stage !== undefined)
+      for (const { bytes } of append) left -= bytes.length
+      free[0] = left
+    })
+    await ensemble.advance(1000)
+    while (left > 50_000)
+      await ensemble.until(coord.setData('/b', new Uint8Array(5000)).then(() => ensemble.sleep(1000)))
+    assert.equal(stages, 0)
+  })
+
   it('tries a postponed checkpoint once the log has outgrown the reported space', async () => {
     setFreeBytes([50_000])
     await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true })

@@ -55,13 +55,72 @@ describe('the free space of a volume', () => {
     assert.deepEqual(events.slice(0, 2), ['compacted', 'iterator'])
   })
 
+  for (const when of ['after a checkpoint', 'at a start'])
+    it(`does not decide whether LevelDB frees the purged log of a sublevel ${when}`, async () => {
+      using _free = reportFree(() => 2 ** 40)
+      await using db = new ClassicLevel(folder.path)
+      {
+        using _compaction = when === 'at a start' ? replaced(db, 'compactRange', () => async () => {}) : undefined
+        const storage = levelStorage(db.sublevel('coord'))
+        await storage.open()
+        for (let zxid = 1n; zxid <= 14n; zxid++)
+          await storage.commit({ append: [{ first: zxid, last: zxid, bytes: randomBytes(MiB) }] })
+        const stage = { zxid: 14n, from: 0, chunks: [randomBytes(1000)] }
+        await storage.commit({ stage, checkpoint: { zxid: 14n, chunks: 1 }, purgeThrough: 14n })
+        await storage.close()
+      }
+      if (when === 'at a start') {
+        const storage = levelStorage(db.sublevel('coord'))
+        assert.equal((await storage.open()).checkpoint?.zxid, 14n)
+        await storage.close()
+      }
+      const bytes = await db.approximateSize('!', 'z')
+      assert.ok(bytes < MiB, `${bytes} bytes`)
+    })
+
+  it('keeps LevelDB from starting a compaction that may not fit', async () => {
+    const db = new ClassicLevel(folder.path)
+    const storage = levelStorage(db)
+    await storage.open()
+    await storage.commit({ append: [{ first: 1n, last: 1n, bytes: randomBytes(MiB) }] })
+    await storage.close()
+    using _free = reportFree(() => MiB / 2)
+    let compactions = 0
+    using _compaction = replaced(db, 'compactRange', () => async () => void compactions++)
+    const reopened = levelStorage(db)
+    await reopened.open()
+    await reopened.close()
+    assert.equal(compactions, 0)
+  })
+
+  it("excludes the application's keys from a sublevel's size and from its compactions", async () => {
+    await using db = new ClassicLevel<string, Uint8Array>(folder.path, { valueEncoding: 'view' })
+    for (const key of ['!app!a', 'orders']) await db.put(key, randomBytes(MiB))
+    await db.compactRange('!', 'z')
+    using _free = reportFree(() => 1)
+    const keys: unknown[] = []
+    using _compaction = replaced(db, 'compactRange', () => async (start, end) => void keys.push(start, end))
+    const storage = levelStorage(db.sublevel('coord'))
+    await storage.open()
+    const usedBytes = (await storage.measureSpace?.())?.usedBytes ?? MiB
+    await storage.close()
+    assert.ok(usedBytes < MiB / 10, `${usedBytes} bytes`)
+    assert.ok(keys.length > 0 && keys.every((key) => String(key).startsWith('!coord!coord')), keys.join())
+  })
+
   it('makes LevelDB compact after a checkpoint, without blocking writes', async () => {
     using _free = reportFree(() => 1000)
     const db = new ClassicLevel(folder.path)
     const storage = levelStorage(db)
     await storage.open()
     let finish: (() => void) | undefined
-    using _compaction = replaced(db, 'compactRange', () => () => new Promise<void>((resolve) => (finish = resolve)))
+    await storage.reclaimSpace?.()
+    let compaction: Promise<void> | undefined
+    using _compaction = replaced(
+      db,
+      'compactRange',
+      () => () => (compaction ??= new Promise((resolve) => (finish = resolve))),
+    )
     let isWritten = false
     void storage
       .commit({ stage: { zxid: 1n, from: 0, chunks: [randomBytes(1000)] }, checkpoint: { zxid: 1n, chunks: 1 } })
