@@ -1,4 +1,4 @@
-/** Reads the hard memory limits of this process. */
+/** Reads the hard memory limits of this process, and the size of its machine. */
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
@@ -15,10 +15,36 @@ const none = Number.POSITIVE_INFINITY
 export function readMemoryLimits(execArgv: readonly string[] = process.execArgv): MemoryLimits {
   // Bun reports the physical memory as its constraint.
   const reported = (): number | undefined => (isNode() ? process.constrainedMemory() : undefined)
-  return {
-    heap: hasHeapLimit() ? limitFrom(() => readOldSpaceLimit(execArgv)) : none,
-    memory: mayInspectSystem() ? limitFrom(() => hardLimitOf(reported(), readIfExists)) : none,
-  }
+  const heap = hasHeapLimit() ? limitFrom(() => readOldSpaceLimit(execArgv)) : none
+  if (!mayInspectSystem()) return { heap, memory: none }
+  const memory = limitFrom(() => hardLimitOf(reported(), readIfExists))
+  const bytes = limitFrom(() => machineSizeOf(readIfExists))
+  return { heap, memory, machine: bytes < memory ? { bytes, readProcessBytes } : undefined }
+}
+
+/** Returns a field of a file such as `/proc/meminfo` in bytes, or NaN if it is missing. */
+function bytesIn(text: string | undefined, field: string): number {
+  const [, count, unit] = new RegExp(`^${field}:?\\s+(\\d+)( kB)?$`, 'm').exec(text ?? '') ?? []
+  return Number(count) * (unit === undefined ? 1 : 1024)
+}
+
+function readProcessBytes(): number | undefined {
+  const bytes = limitFrom(() => {
+    const status = readIfExists('/proc/self/status')
+    return bytesIn(status, 'VmRSS') + (bytesIn(status, 'VmSwap') || 0)
+  })
+  return bytes === none ? undefined : bytes
+}
+
+/**
+ * Returns the physical memory plus swap, on Linux only, because other systems enlarge their swap on demand. ECS limits a
+ * task in a cgroup v1 above the container, which shows only in the container's `memory.stat`.
+ */
+export function machineSizeOf(read: (path: string) => string | undefined): number {
+  const [machine, group] = [read('/proc/meminfo'), read('/sys/fs/cgroup/memory/memory.stat')]
+  const limitIn = (text: string | undefined, field: string): number => limitFrom(() => bytesIn(text, field))
+  const memory = Math.min(limitIn(machine, 'MemTotal'), limitIn(group, 'hierarchical_memory_limit'))
+  return Math.min(memory + (bytesIn(machine, 'SwapTotal') || 0), limitIn(group, 'hierarchical_memsw_limit'))
 }
 
 /** Depending on its source, "no limit" is undefined, 0, `max`, about 2⁶³ or an exception. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { noBudget } from '../../../../lib/core/zab/budgets.ts'
 import { MemoryBudget } from '../../../../lib/runtime/memory/memory-budget.ts'
-import { hardLimitOf, oldSpaceLimitOf } from '../../../../lib/runtime/memory/system-memory.ts'
+import { hardLimitOf, machineSizeOf, oldSpaceLimitOf } from '../../../../lib/runtime/memory/system-memory.ts'
 
 const MiB = 2 ** 20
 const memoryLimits = { heap: 256 * MiB, memory: 512 * MiB }
@@ -30,6 +30,68 @@ describe("a member's memory budget", () => {
       budget.check(sizeOf(100_000))
       assert.deepEqual(budget.limit, noBudget)
     }
+  })
+})
+
+describe('the default budget on a small machine', () => {
+  const dataOf = (mib: number) => ({ ...sizeOf(mib), heap: 1 })
+  function onMachine(memoryBudget?: number) {
+    const process: { mib: number | undefined } = { mib: 60 }
+    const machine = { bytes: 1000 * MiB, readProcessBytes: () => process.mib && process.mib * MiB }
+    const warnings: string[] = []
+    const options = { memoryBudget, memoryLimits: { heap: Infinity, memory: Infinity, machine } }
+    const budget = new MemoryBudget(options, false, (message) => warnings.push(message))
+    const rejects = (dataMiB: number, processMiB: number | undefined) => {
+      process.mib = processMiB
+      budget.measure(dataMiB * MiB, 0)
+      budget.check(dataOf(dataMiB))
+      return budget.usageOf(dataOf(dataMiB)).rejects
+    }
+    return { rejects, warnings }
+  }
+
+  it('warns before a container of that size would reject, and rejects only when the process no longer fits', () => {
+    const { rejects, warnings } = onMachine()
+    assert.deepEqual([rejects(600, 520), warnings.length], [undefined, 0])
+    assert.deepEqual([rejects(790, 710), warnings.length], [undefined, 1])
+    assert.deepEqual([rejects(900, 820), rejects(1000, 920), rejects(1050, 970)], [undefined, 'backlog', 'growth'])
+  })
+
+  it('accepts writes after a deletion, although the process has kept its memory', () => {
+    const { rejects } = onMachine()
+    assert.deepEqual([rejects(900, 970), rejects(600, 970)], ['growth', undefined])
+  })
+
+  it('keeps its value while the process cannot be measured', () => {
+    const { rejects } = onMachine()
+    assert.deepEqual(
+      [rejects(900, 820), rejects(950, undefined), rejects(1050, undefined)],
+      [undefined, 'backlog', 'growth'],
+    )
+  })
+
+  it('does not apply beside an explicit budget', () => {
+    assert.equal(onMachine(2000 * MiB).rejects(1050, 970), undefined)
+  })
+
+  it('is the memory plus swap, within the hierarchical limits of cgroups v1', () => {
+    const sizeWith = (swapKiB: number, stat?: string): number =>
+      machineSizeOf((path) => (path === '/proc/meminfo' ? `MemTotal:   8 kB\nSwapTotal:  ${swapKiB} kB\n` : stat))
+    const task = 'rss 1\nhierarchical_memory_limit 2048\n'
+    assert.deepEqual(
+      [
+        sizeWith(0),
+        sizeWith(2),
+        sizeWith(0, task),
+        sizeWith(2, task),
+        sizeWith(2, `${task}hierarchical_memsw_limit 3000\n`),
+      ],
+      [8192, 10_240, 2048, 4096, 3000],
+    )
+    assert.equal(
+      machineSizeOf(() => undefined),
+      Infinity,
+    )
   })
 })
 
