@@ -83,6 +83,14 @@ spec:
             matchLabels:
               app: orders
           matchLabelKeys: [pod-template-hash]
+        # Remove this constraint if your nodes have no zone label, because it would turn off the spreading over hosts.
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: orders
+          matchLabelKeys: [pod-template-hash]
       containers:
         - name: orders
           image: registry.example/orders:1

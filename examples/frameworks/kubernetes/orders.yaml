@@ -54,6 +54,13 @@ spec:
           labelSelector:
             matchLabels:
               app: orders
+        # Remove this constraint if your nodes have no zone label, because it would turn off the spreading over hosts.
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: orders
       containers:
         - name: orders
           image: registry.example/orders:1

@@ -4,7 +4,7 @@ import { ConfigurationHistory } from '../configuration-history.ts'
 import type { Place } from '../message.ts'
 import { isQuorum } from '../quorum.ts'
 import type { Zab } from '../zab.ts'
-import { domainsMin, machineLabelOf } from './placement.ts'
+import { domainsMin, simulatedKernel } from './placement.ts'
 import { isAvailable, isLinkedQuorum, votersOf } from './voter-links.ts'
 
 /** Where the members run, and which losses would end the quorum. The leader's report is the most reliable. */
@@ -52,8 +52,8 @@ export function placementOf(zab: Zab): Placement | undefined {
   const hasZones = placed.every(({ id, zone }) => zone !== undefined || !zab.configurations.isVoter(id))
   const [machines, zones] = [domainsOf(placed, 'machine'), hasZones ? domainsOf(placed, 'zone') : []]
   const [criticalMachines, criticalZones] = [machines.filter(isCritical), zones.filter(isCritical)]
-  const isByAddress = machineLabelOf(placed) === 'host'
-  // Containers with one address each on one kernel are a development setup.
+  const isByAddress = labelOf(placed) === 'host'
+  // An ordinary test ensemble has one member per address, and should not warn when a test stops one.
   const spansMachines = machines.length >= domainsMin && !(isByAddress && machines.length === placed.length)
   const [endangered] = [
     ...(spansMachines ? criticalMachines : []),
@@ -63,12 +63,8 @@ export function placementOf(zab: Zab): Placement | undefined {
     criticalMachines: criticalMachines.map(({ name }) => name),
     criticalZones: hasZones ? criticalZones.map(({ name }) => name) : undefined,
   }
-  const notes = [
-    ...vacancyNotes(configuration, machines),
-    ...(isByAddress ? ['going by addresses: all members share one kernel'] : []),
-  ]
   return {
-    summary: summaryOf(critical.criticalMachines, critical.criticalZones, notes),
+    summary: summaryOf(critical.criticalMachines, critical.criticalZones, vacancyNotes(configuration, machines)),
     ...critical,
     risk:
       endangered &&
@@ -77,12 +73,16 @@ export function placementOf(zab: Zab): Placement | undefined {
   }
 }
 
+/** Members that share a kernel fail together, whatever their addresses are. */
+const labelOf = (places: readonly Place[]): 'host' | 'kernel' =>
+  places.every(({ kernel }) => kernel === simulatedKernel) ? 'host' : 'kernel'
+
 function placedMembers({ configurations, places }: Zab): readonly PlacedMember[] {
   const known = configurations.members().flatMap((member) => {
     const place = places.get(member.id)
     return place === undefined ? [] : [{ ...member, ...place }]
   })
-  const label = machineLabelOf(known)
+  const label = labelOf(known)
   const names = new Map<string, string>()
   const hosts = new Set<string>()
   return known.map((member) => {

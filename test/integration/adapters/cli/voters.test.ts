@@ -28,9 +28,13 @@ describe('the commands for voters', () => {
     until(`${line}: ${pattern}`, async () => pattern.test((await cli(line)).text))
 
   it('show machines and zones, and whether each can stop', async () => {
-    await untilSaid('status', /Survives the loss of any one machine or zone \(3 of 5 seats/)
-    assert.match((await cli('status')).out, /MACHINE +ZONE[\s\S]*m3 +observer .* 127\.0\.0\.1 +z1/)
-    for (const selector of ['--machine m3', '--machine 127.0.0.1', '--zone z1', 'm0 m3 m4'])
+    await untilSaid('status --json', /"criticalZones":\[\]/)
+    // The addresses differ, but all members share this kernel.
+    assert.match((await cli('status')).out, /Does not survive the loss of 127\.0\.0\.\d\n/)
+    for (const machine of ['m3', '127.0.0.1', '127.0.0.2'])
+      await untilSaid(`can-stop --machine ${machine}`, /^no: without (m\d, ){5}/)
+    assert.match((await cli('status')).out, /MACHINE +ZONE[\s\S]*m3 +observer .* 127\.0\.0\.\d +z1/)
+    for (const selector of ['--zone z1', 'm0 m3 m4'])
       await untilSaid(`can-stop ${selector}`, /^yes: without m0, m[34], m[34],/)
     const { code, out } = await cli('can-stop m0 m1')
     assert.deepEqual([code, out.split(',')[0]], [1, 'no: without m0'])
@@ -39,7 +43,7 @@ describe('the commands for voters', () => {
 
   it('promote, demote and remove members, and record that', async () => {
     for (const line of ['5', 'promote m3', 'promote m4']) assert.equal((await cli(`voters ${line}`)).code, 0)
-    await untilSaid('status --json', /"criticalMachines":\["127.0.0.1"\],"criticalZones":\["z1"\]/)
+    await untilSaid('status --json', /"criticalZones":\["z1"\]/)
     assert.equal((await cli('can-stop --zone z1')).code, 1)
     assert.match((await cli('voters demote m4 --reason crowded')).out, /m4 +no/)
     const removal = await cli('voters remove m3', coords[3]?.member.address)

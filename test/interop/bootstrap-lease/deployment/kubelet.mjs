@@ -31,7 +31,10 @@ export async function startKubelet({ api, ca, port }, { directory, image }) {
   for (const name of ['node-a', 'node-b', 'node-c']) {
     const capacity = { cpu: '64', memory: '256Gi', pods: '110' }
     const status = { capacity, allocatable: capacity, conditions: [{ type: 'Ready', status: 'True' }] }
-    await api('POST', '/api/v1/nodes', { metadata: { name, labels: { 'kubernetes.io/hostname': name } }, status })
+    await api('POST', '/api/v1/nodes', {
+      metadata: { name, labels: { 'kubernetes.io/hostname': name, 'topology.kubernetes.io/zone': name } },
+      status,
+    })
   }
 
   /** Writes a new token that is bound to the pod, and replaces the old one atomically. */
