@@ -3,10 +3,12 @@
  * path that it names.
  */
 import assert from 'node:assert/strict'
+import { inspect } from 'node:util'
 import type { Zxid } from '../../../../lib/base/zxid.ts'
 import type { Client } from '../../../../lib/coord/client.ts'
 import type { Coord } from '../../../../lib/coord/coord.ts'
 import { digestId } from '../../../../lib/index.ts'
+import type { SessionCall } from '../../../../lib/ports/session-link.ts'
 import { forbiddenPath, fullGrant, type Grant } from '../../../../lib/remote/server/grant.ts'
 import { Ensemble, test } from '../../../behaviour/semantics/fixture.ts'
 import { codeOf } from '../../../support/outcomes.ts'
@@ -123,6 +125,35 @@ describe('a client that is confined to a subtree', () => {
     }
     assert.equal(resumed('/tenants/a/x'), undefined)
     assert.equal(resumed('/tenants/b'), '/tenants/b')
+  })
+
+  it('cannot hide a path outside its root among allowed ones, in any call that has several paths', () => {
+    const [inside, outside] = ['/tenants/a/x', '/tenants/b']
+    const read = (operation: object) => ({ kind: 'read', id: 1, read: operation, consistency: 'session' })
+    const multi = (operations: object[], ifHeld?: object) => ({
+      kind: 'write',
+      id: 1,
+      operation: { type: 'multi', operations, ifHeld },
+    })
+    const kinds = ['data', 'exists', 'children', 'persistent', 'persistent-recursive']
+    const watched = Object.fromEntries(kinds.map((kind) => [kind, [inside]]))
+    const callsWith = (paths: string[]): object[] => [
+      ...kinds.map((kind) => read({ type: 'resumeWatches', seen: 0n, watched: { ...watched, [kind]: paths } })),
+      ...['multiRead', 'reads'].map((type) => read({ type, reads: paths.map((path) => ({ type: 'getData', path })) })),
+      ...['create', 'delete', 'setData', 'check'].map((type) => multi(paths.map((path) => create(path, { type })))),
+      multi(
+        paths.map((path) => create(path)),
+        { path: inside, czxid: 1n },
+      ),
+      multi([create(inside)], { path: paths.includes(outside) ? outside : inside, czxid: 1n }),
+    ]
+    for (const position of [-1, 0, 1, 2])
+      for (const call of callsWith([0, 1, 2].map((index) => (index === position ? outside : inside))))
+        assert.equal(
+          forbiddenPath(call as SessionCall, grant),
+          position === -1 ? undefined : outside,
+          inspect(call, { depth: 4 }),
+        )
   })
 
   it('cannot call getEphemerals with a prefix that also matches paths outside the subtree', () => {
