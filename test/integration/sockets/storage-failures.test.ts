@@ -86,7 +86,7 @@ const table: Readonly<Record<string, Readonly<Record<string, Scenario>>>> = {
     ]),
   ),
 
-  'Data is damaged, missing or outdated.': {
+  'Data is damaged, missing or [outdated](#old-copies-of-a-store).': {
     'damaged: the other members repair the store': (world, kind) => repairAfterRestart(world, kind, corrupt),
     'missing: the other members repair the store': (world, kind) =>
       repairAfterRestart(world, kind, (directory) => {
