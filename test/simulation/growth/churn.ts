@@ -38,6 +38,9 @@ const limits = {
   session: { ...defaultLimits.session, window: { changes: 20, bytes: 0x1_0000 } },
 }
 
+/** Each member has one server for all of its remote clients. */
+const servers = new Map<Coord, ReturnType<typeof overFrames>>()
+
 /** Uses a resource and releases it. `id` is never repeated. */
 type Cycle = (coord: Coord, id: string) => Promise<unknown>
 
@@ -118,7 +121,8 @@ const cycles = {
   'remote clients': async (coord, id) => {
     const { clock } = coord.hosting
     const entropy = new Random(1, id)
-    const sessionFactory = overFrames({ clock, entropy, hosting: () => coord.hosting } as never)
+    const sessionFactory = servers.get(coord) ?? overFrames({ clock, entropy, hosting: () => coord.hosting } as never)
+    servers.set(coord, sessionFactory)
     const renewing = new RenewingSession({
       sessionFactory,
       clock,

@@ -10,11 +10,12 @@ import { folderFor } from '../../support/temp-folder.ts'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../..', import.meta.url))
+const imports = ['--import', 'tsx', '--import', './test/support/thresholds/register.ts']
 const seeds = ['--seeds', '5', '--start', '500']
 
 /** The trace hashes by seed, as one line. */
 async function hashesOf(node: string): Promise<string> {
-  const program = ['--import', 'tsx', 'test/simulation/world/run.ts', ...seeds, '--hashes', '--shrink', '0']
+  const program = [...imports, 'test/simulation/world/run.ts', ...seeds, '--hashes', '--shrink', '0']
   const { stdout } = await run(node, program, { cwd: root, env: { ...process.env, NODE_OPTIONS: '' } })
   const line = stdout.split('\n').find((text) => text.startsWith('{"500"'))
   assert.ok(line !== undefined, stdout)
