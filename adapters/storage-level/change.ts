@@ -106,6 +106,13 @@ function* stageCheckpoint(ledger: Ledger, checkpoint: StorageChange['checkpoint'
   yield put(manifestKey, manifest.bytes)
 }
 
+/** Deletes the chunks of a checkpoint that was never completed. */
+export function stageDiscard(ledger: Ledger): Operation[] {
+  const removals = [...removeChunks(ledger.generation + 1, 0, ledger.extent)]
+  ledger.extent = 0
+  return removals
+}
+
 function* removeChunks(generation: number, from: number, to: number): Iterable<Operation> {
   for (let index = from; index < to; index += 1) yield del(chunkKey(generation, index))
 }

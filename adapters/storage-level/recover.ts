@@ -85,8 +85,8 @@ async function readValues(db: Level, ledger: Ledger): Promise<Map<string, Uint8A
 async function readCheckpoint(db: Level, ledger: Ledger): Promise<Checkpoint | undefined> {
   const manifest = await readOne(db, manifestKey, 'manifest')
   if (manifest !== undefined) ledger.generation = decodeGeneration(manifest)
-  // Look for chunks left over from a checkpoint that was never completed. They are deleted when the next checkpoint is
-  // committed.
+  // Look for chunks left over from a checkpoint that was never completed. They are deleted at a start, or else when
+  // the next checkpoint is committed.
   ledger.extent = await extentOf(db, generationPrefix(ledger.generation + 1))
   const chunks = (await readRange(db, generationPrefix(ledger.generation), 'chunk')).reverse()
   const expected = Number(manifest?.last ?? 0n)

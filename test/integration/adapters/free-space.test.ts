@@ -63,19 +63,46 @@ describe('the free space of a volume', () => {
         using _compaction = when === 'at a start' ? replaced(db, 'compactRange', () => async () => {}) : undefined
         const storage = levelStorage(db.sublevel('coord'))
         await storage.open()
-        for (let zxid = 1n; zxid <= 14n; zxid++)
+        // LevelDB measures only its tables, and up to 8 MiB may not have reached them yet.
+        for (let zxid = 1n; zxid <= 18n; zxid++)
           await storage.commit({ append: [{ first: zxid, last: zxid, bytes: randomBytes(MiB) }] })
-        const stage = { zxid: 14n, from: 0, chunks: [randomBytes(1000)] }
-        await storage.commit({ stage, checkpoint: { zxid: 14n, chunks: 1 }, purgeThrough: 14n })
+        const stage = { zxid: 18n, from: 0, chunks: [randomBytes(1000)] }
+        await storage.commit({ stage, checkpoint: { zxid: 18n, chunks: 1 }, purgeThrough: 18n })
         await storage.close()
       }
       if (when === 'at a start') {
         const storage = levelStorage(db.sublevel('coord'))
-        assert.equal((await storage.open()).checkpoint?.zxid, 14n)
+        assert.equal((await storage.open()).checkpoint?.zxid, 18n)
         await storage.close()
       }
       const bytes = await db.approximateSize('!', 'z')
       assert.ok(bytes < MiB, `${bytes} bytes`)
+    })
+
+  for (const [room, freeBytes] of [
+    ['a copy of the live data', 1.5 * MiB],
+    ['only the obsolete keys', 0.75 * MiB],
+  ] as const)
+    it(`is regained from an unfinished checkpoint when LevelDB starts with room to compact ${room}`, async () => {
+      const chunks = [randomBytes(MiB)]
+      const storage = levelStorage(new ClassicLevel(folder.path))
+      await storage.open()
+      await storage.commit({ stage: { zxid: 1n, from: 0, chunks }, checkpoint: { zxid: 1n, chunks: 1 } })
+      await storage.commit({ stage: { zxid: 2n, from: 0, chunks: [randomBytes(MiB), randomBytes(MiB)] } })
+      await storage.close()
+      using _free = reportFree(() => freeBytes)
+      const reopened = levelStorage(new ClassicLevel(folder.path))
+      await reopened.open()
+      await reopened.close()
+      const usedBytes = (await measureDirectory(folder.path))?.usedBytes ?? Number.NaN
+      assert.ok(usedBytes < 1.1 * MiB, `${usedBytes} bytes`)
+      const last = levelStorage(new ClassicLevel(folder.path))
+      const { checkpoint } = await last.open()
+      await last.close()
+      assert.deepEqual(
+        checkpoint?.chunks.map((chunk) => Buffer.from(chunk)),
+        chunks,
+      )
     })
 
   it('keeps LevelDB from starting a compaction that may not fit', async () => {
