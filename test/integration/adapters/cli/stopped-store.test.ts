@@ -1,6 +1,6 @@
 /** `snapshot --store`, and the error of a member that cannot apply an entry. */
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { mock } from 'node:test'
 import { ClassicLevel } from 'classic-level'
 import type { EvaluationContext } from '../../../../lib/core/tree/evaluate.ts'
@@ -156,5 +156,10 @@ describe('snapshot --store', () => {
     assert.equal((await save('one')).code, 64)
     writeFileSync(folder.at('data/journal-0000000001'), 'text')
     assert.match((await save()).error, /is damaged/)
+  })
+
+  it('names the cause if the directory cannot be read', async () => {
+    symlinkSync('data', folder.at('data'))
+    assert.match((await save()).error, /ELOOP/)
   })
 })
