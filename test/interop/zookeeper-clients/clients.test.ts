@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
@@ -108,7 +108,10 @@ describe('third-party ZooKeeper clients', () => {
       writeFileSync(join(folder, 'package.json'), '{"private":true}')
       // `zookeeper` compiles ZooKeeper's C client.
       const packages = ['node-zookeeper-client@1.1.3', 'zookeeper@7.3.0']
-      const { status, stderr } = spawnSync('npm', ['install', '--no-fund', '--no-audit', ...packages], {
+      // npm may be configured with the headers of another Node.js version, and this process could not load that build.
+      const prefix = resolve(process.execPath, '../..')
+      const headers = existsSync(join(prefix, 'include/node/node.h')) ? [`--nodedir=${prefix}`] : []
+      const { status, stderr } = spawnSync('npm', ['install', '--no-fund', '--no-audit', ...headers, ...packages], {
         cwd: folder,
         encoding: 'utf8',
       })
