@@ -12,8 +12,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const ticksPerSecond = 100
 const pageBytes = 4096
 
+/** The user's environment, for programs that are not measured. npm may need its certificates to reach the registry. */
+export const originalEnvironment: NodeJS.ProcessEnv = { ...process.env }
+
 // With this variable set, Node parses a certificate bundle at startup, which costs 0.12 s of CPU time per process. No
-// process here uses TLS, and the other contenders do not pay this cost.
+// measured process uses TLS, and the other contenders do not pay this cost.
 delete process.env['NODE_EXTRA_CA_CERTS']
 
 const children = new Set<ChildProcess>()
