@@ -1,4 +1,5 @@
 /** Represents a failed run as comparable data: the check that failed and its message. */
+import { EntryFailure } from '../../../lib/core/state/entry-failure.ts'
 import { Violation } from './invariants/invariant.ts'
 import { runSchedule } from './run-seed.ts'
 import type { Schedule } from './schedule.ts'
@@ -10,6 +11,7 @@ export interface Failure {
 }
 
 export function failureOf(error: unknown): Failure {
+  if (error instanceof EntryFailure) return { ...failureOf(error.cause), message: error.message }
   if (error instanceof Violation) return { check: error.invariant, message: error.message }
   if (!(error instanceof Error)) return { check: 'Error', message: String(error) }
   const check = error.name === 'AssertionError' ? 'Assertion' : error.name

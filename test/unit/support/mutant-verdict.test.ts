@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { CoordError, InvariantError } from '../../../lib/base/errors.ts'
+import { EntryFailure } from '../../../lib/core/state/entry-failure.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { failureOf } from '../../simulation/core/failure.ts'
 import { Violation } from '../../simulation/core/invariants/invariant.ts'
@@ -13,6 +14,12 @@ describe('a test failure under a mutant', () => {
     const violation = new Violation('TotalOrder', 'reordered')
     for (const error of [new assert.AssertionError({ message: 'wrong' }), new InvariantError('broken'), violation])
       assert.deepEqual(judge(error), [true, true, true])
+  })
+
+  it('is judged by its cause if it happened while an entry was applied', () => {
+    const whileApplying = (cause: Error) => new EntryFailure(1n, { type: 'noop' }, cause)
+    assert.deepEqual(judge(whileApplying(new InvariantError('broken'))), [true, true, true])
+    assert.deepEqual(judge(whileApplying(new TypeError('x'))), [false, false, false])
   })
 
   it('is no kill if the code crashed or the test timed out', () => {
