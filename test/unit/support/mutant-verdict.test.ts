@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { CoordError, InvariantError } from '../../../lib/base/errors.ts'
+import { zxidZero } from '../../../lib/base/zxid.ts'
 import { EntryFailure } from '../../../lib/core/state/entry-failure.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { failureOf } from '../../simulation/core/failure.ts'
@@ -17,7 +18,7 @@ describe('a test failure under a mutant', () => {
   })
 
   it('is judged by its cause if it happened while an entry was applied', () => {
-    const whileApplying = (cause: Error) => new EntryFailure(1n, { type: 'noop' }, cause)
+    const whileApplying = (cause: Error) => new EntryFailure(zxidZero, { type: 'noop' }, cause)
     assert.deepEqual(judge(whileApplying(new InvariantError('broken'))), [true, true, true])
     assert.deepEqual(judge(whileApplying(new TypeError('x'))), [false, false, false])
   })
