@@ -147,6 +147,8 @@ describe('an application callback', () => {
         waitFor: 'start',
       }),
     )
+    // Without a listener, the warning about the empty list would be logged after a delay, during another test.
+    coord.member.on('warning', () => {})
     await request.run('another request', () => coord.close())
     await using alone = await request.run('registration', () =>
       joinEnsemble({ valueEncoding: codec, authSchemes: [{ scheme: 'token', authenticate }] }),
