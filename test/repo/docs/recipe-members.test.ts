@@ -117,7 +117,7 @@ const eventTypesOf = (type: string): string[] =>
 
 /** Returns `receiver.member`, `event name` or a function's name for everything in the first column of the table. */
 function documentedIn(page: string): string[] {
-  const [, table = ''] = /^\| Member \| Description \|\n((?:\|.*\n)+)/m.exec(page) ?? []
+  const [, table = ''] = /^\| Name \| Description \|\n((?:\|.*\n)+)/m.exec(page) ?? []
   return matchesOf(table, /^\| (.+?) \|/gm).flatMap((cell) => {
     let receiver = ''
     return [...cell.matchAll(/`(?:coord\.|new )?(\w*)(\.\w+)?[^`]*`/g)].map(([, name = '', member = '']) => {
