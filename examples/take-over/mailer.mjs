@@ -1,8 +1,8 @@
+import { homedir } from 'node:os'
 import { joinEnsemble } from 'embedded-coord'
 
 // Processes on one machine that use the same directory share a member.
-// In production, use a fixed path such as /var/lib/app/coord.
-const coord = await joinEnsemble({ share: `${import.meta.dirname}/coord` })
+const coord = await joinEnsemble({ share: process.env.COORD_DIR ?? `${homedir()}/.mailer-coord` })
 console.log(`${process.pid} has joined`)
 
 coord.singleton('mailer', (term) => {

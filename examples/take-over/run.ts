@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline'
 import { animationOf, type ShownLine } from './animation.ts'
 
 const program = 'mailer.mjs'
+const directory = join(import.meta.dirname, 'coord')
 /** The timeout of one step. A step normally takes a second; the margin is for busy machines. */
 const timeoutMs = 60_000
 
@@ -44,6 +45,7 @@ async function start(): Promise<number> {
   show(`$ node ${program} &`)
   const child = spawn(process.execPath, [program], {
     cwd: import.meta.dirname,
+    env: { ...process.env, COORD_DIR: directory },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   processes.push(child)
@@ -84,5 +86,5 @@ try {
   process.exitCode = 1
 } finally {
   for (const child of processes) await end(child)
-  rmSync(join(import.meta.dirname, 'coord'), { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 }

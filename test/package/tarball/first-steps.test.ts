@@ -13,7 +13,7 @@ import { installPacked, npm } from '../../support/install.ts'
 function asCommonJs(code: string): string {
   const imports = /^import (\{.+?\}) from ('.+?')$/gm
   const required = [...code.matchAll(imports)].map(([, names, source]) => `const ${names} = require(${source})\n`)
-  const body = code.replace(imports, '').replaceAll('import.meta.dirname', '__dirname')
+  const body = code.replace(imports, '')
   return `${required.join('')}async function main() {${body}}\nmain()\n`
 }
 

@@ -41,7 +41,7 @@ export async function withFreePorts(code: string, processes: number): Promise<To
 /**
  * Runs the README's singleton job in several processes of an ensemble, as `node mailer.mjs NAME PORT`. Checks that all
  * processes join, exactly one is sending emails, and another takes over when the sender is killed. A process identifies
- * itself by its name or pid.
+ * itself by its name or pid. A shared member keeps its data below the processes' working directory.
  */
 export async function runTogether(
   { code: program, ports }: TogetherProgram,
@@ -51,7 +51,7 @@ export async function runTogether(
   const members = new Map(
     ports.map((port, index) => {
       const NAME = `member-${index + 1}`
-      const member = start([NAME, `${port}`], { NAME, COORD_SECRET: 'of the test of the docs' })
+      const member = start([NAME, `${port}`], { NAME, COORD_DIR: 'coord', COORD_SECRET: 'of the test of the docs' })
       member.stdout?.on('data', (data) => said.push(...`${data}`.trim().split('\n')))
       return [program.includes('process.pid') ? `${member.pid}` : NAME, { member, end: ended(member) }] as const
     }),
