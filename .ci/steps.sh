@@ -12,7 +12,7 @@ full_groups='world core simulation long mutants-1 mutants-2 test-mutants modes i
 full_groups+=' zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # The gate installs only package versions that were published before this date. Advance it with each release.
-gate_packages_before=2026-12-29
+gate_packages_before=2026-12-30
 
 tests='npx tsx test/run.ts'
 in_process="$tests --group unit --group behaviour"

@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.6.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.6.0.txt')).digest('hex')
-    assert.equal(digest, 'f3734e4a8ccdc78c44e182de88af4b6772cdb57e648a55fa185fc38de4fbbd03')
+  it('uses a release 0.7.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.7.0.txt')).digest('hex')
+    assert.equal(digest, '4ea3d3aa202ae6536f08fb5c5984cdc4494cd3a74c848fe2c9714f7f26680f81')
   })
 })

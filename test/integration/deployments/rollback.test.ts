@@ -14,13 +14,14 @@ import { freePorts } from '../../support/free-ports.ts'
 import { runCli } from '../adapters/run-cli.ts'
 import { addressAt, leaderOf, until, World } from '../sockets/fixture.ts'
 
-const previous = await released(lastRelease)
 const current: Release = { FileStorage, joinEnsemble }
-const held: Release = {
+/** The last release with a lower feature level. */
+const lowerRelease = '0.6.0'
+
+const holding = (compatibleWith: string): Release => ({
   FileStorage,
-  joinEnsemble: ((options: JoinOptions) =>
-    joinEnsemble({ ...options, compatibleWith: lastRelease })) as typeof joinEnsemble,
-}
+  joinEnsemble: ((options: JoinOptions) => joinEnsemble({ ...options, compatibleWith })) as typeof joinEnsemble,
+})
 
 /** Members with stores that restart on any release, and the nodes that they have written. */
 class Members implements AsyncDisposable {
@@ -93,65 +94,72 @@ class Members implements AsyncDisposable {
   }
 }
 
-describe('an upgrade with compatibleWith', () => {
-  it('is rolled back member by member, and raises the level once the option is removed', async () => {
-    await using members = new Members(await freePorts(3))
-    await members.restart(previous, 0, 1, 2)
-    for (const index of [0, 1, 2]) await members.restart(held, index)
-    await members.checkpoint()
-    assert.match((await members.levelLine()) ?? '', /^feature level 8 of 9, held back by m., m., m. \(compatibleWith/)
-    for (const index of [0, 1, 2]) await members.restart(previous, index)
-    await members.assertComplete()
-    for (const release of [held, current]) for (const index of [0, 1, 2]) await members.restart(release, index)
-    await until('the level rises', () => members.coords.every(({ session }) => session.level === featureLevel))
-    assert.equal(await members.levelLine(), undefined)
-    await members.assertComplete()
-  })
+for (const version of new Set([lowerRelease, lastRelease])) {
+  const previous = await released(version)
+  const held = holding(version)
 
-  for (const indexes of [[0], [0, 1, 2]])
-    it(`is rolled back offline, if the new release has created the stores of ${indexes.length} voters`, async () => {
-      await using members = new Members(await freePorts(indexes.length))
-      await members.restart(held, ...indexes)
+  describe(`an upgrade from ${version} with compatibleWith`, () => {
+    it('is rolled back member by member, and raises the level once the option is removed', async () => {
+      await using members = new Members(await freePorts(3))
+      await members.restart(previous, 0, 1, 2)
+      for (const index of [0, 1, 2]) await members.restart(held, index)
       await members.checkpoint()
-      await members.restart(previous, ...indexes)
+      const line = version === lowerRelease ? /^feature level 8 of 9, held back by m., m., m. \(compatibleWith/ : /^$/
+      assert.match((await members.levelLine()) ?? '', line)
+      for (const index of [0, 1, 2]) await members.restart(previous, index)
+      await members.assertComplete()
+      for (const release of [held, current]) for (const index of [0, 1, 2]) await members.restart(release, index)
+      await until('the level rises', () => members.coords.every(({ session }) => session.level === featureLevel))
+      assert.equal(await members.levelLine(), undefined)
       await members.assertComplete()
     })
 
-  it('is rolled back from an archive after all replicas have stopped', async () => {
-    await using world = new World()
-    const options = replicaOptions(world.folder())
-    // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
-    const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 6000, isClosed: true }
-    await options.bootstrap?.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
-    for (const [index, release] of [previous, held, held, previous].entries()) {
-      await using coord = await release.joinEnsemble(options)
-      assert.equal(await coord.counter('/starts').add(1), index + 1)
-    }
-  })
+    for (const indexes of [[0], [0, 1, 2]])
+      it(`is rolled back offline, if the new release has created the stores of ${indexes.length} voters`, async () => {
+        await using members = new Members(await freePorts(indexes.length))
+        await members.restart(held, ...indexes)
+        await members.checkpoint()
+        await members.restart(previous, ...indexes)
+        await members.assertComplete()
+      })
 
-  it('is rolled back in a share directory, even if only a process that is not the host has the option', async () => {
-    await using world = new World()
-    const options = { share: join(world.folder(), 'coord') }
-    const first = await previous.joinEnsemble(options)
-    await using host = await current.joinEnsemble(options)
-    await first.close()
-    await host.create('/first')
-    await (async () => {
+    it('is rolled back from an archive after all replicas have stopped', async () => {
+      await using world = new World()
+      const options = replicaOptions(world.folder())
+      // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
+      const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 6000, isClosed: true }
+      await options.bootstrap?.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
+      for (const [index, release] of [previous, held, held, previous].entries()) {
+        await using coord = await release.joinEnsemble(options)
+        assert.equal(await coord.counter('/starts').add(1), index + 1)
+      }
+    })
+
+    it('is rolled back in a share directory, even if only a process that is not the host has the option', async () => {
+      await using world = new World()
+      const options = { share: join(world.folder(), 'coord') }
+      const first = await previous.joinEnsemble(options)
+      await using host = await current.joinEnsemble(options)
+      await first.close()
+      await host.create('/first')
+      await (async () => {
+        await using guest = await held.joinEnsemble(options)
+        // A new host waits 5 s for other processes before it allows a higher level.
+        await sleep(7500)
+        await guest.create('/second')
+        await host.close()
+      })()
+      await using last = await previous.joinEnsemble(options)
       await using guest = await held.joinEnsemble(options)
-      // A new host waits 5 s for other processes before it allows a higher level.
-      await sleep(7500)
-      await guest.create('/second')
-      await host.close()
-    })()
-    await using last = await previous.joinEnsemble(options)
-    await using guest = await held.joinEnsemble(options)
-    assert.notEqual(await last.exists('/first'), undefined)
-    assert.notEqual(await guest.exists('/second'), undefined)
+      assert.notEqual(await last.exists('/first'), undefined)
+      assert.notEqual(await guest.exists('/second'), undefined)
+    })
   })
-})
+}
 
 describe('an upgrade of the voters', () => {
   it('lets an observer of the previous release restart, and names it in the status', async () => {
+    const previous = await released(lowerRelease)
     await using members = new Members(await freePorts(4), 3)
     await members.restart(previous, 0, 1, 2, 3)
     for (const index of [0, 1]) await members.restart(current, index)

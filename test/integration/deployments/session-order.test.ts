@@ -30,8 +30,8 @@ type Mode = 'embedded' | 'thread' | 'share' | 'remote'
 
 interface Deployment extends Scenario {
   readonly mode: Mode
-  /** The processes that run the previous release. */
-  readonly legacy?: 'members' | 'clients'
+  /** The earlier release that the members or the clients run. */
+  readonly legacy?: { readonly members?: string; readonly clients?: string }
 }
 
 const program = await built('test/integration/deployments/session-order-app.ts')
@@ -112,9 +112,9 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
   await using children = new Children()
 
   const start = async (role: 'members' | 'clients', options: Partial<AppOptions>): Promise<ChildProcess> => {
-    const release = legacy === role ? lastRelease : undefined
+    const release = legacy?.[role]
     const session = { sessionTimeoutMs: sessionTimeoutMsOf(deployment), strictOrder: release ? undefined : strictOrder }
-    const plan = options.plan && { ...options.plan, isLegacy: release !== undefined }
+    const plan = options.plan && { ...options.plan, isLegacy: release === '0.6.0' }
     const text = JSON.stringify({ directory: folder.path, release, session, ...options, plan })
     const child = children.add(fork(program, [text], { execArgv: ['--no-warnings'] }))
     await answerOf(child)
@@ -202,13 +202,20 @@ describe('the guarantees of a session in real processes', () => {
         })
       }
 
-    it(`hold for clients of ${lastRelease}, apart from that release's watches: seed ${seed}`, async () => {
-      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: 'clients' })
+    for (const role of ['clients', 'members'])
+      it(`hold with ${role} of ${lastRelease}: seed ${seed}`, async () => {
+        assertRules(
+          await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { [role]: lastRelease } }),
+        )
+      })
+
+    it(`hold for clients of 0.6.0, apart from that release's watches: seed ${seed}`, async () => {
+      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { clients: '0.6.0' } })
       assertRules(run, /watch|events are out of order|event follows|promises/)
     })
 
-    it(`hold on members of ${lastRelease}, apart from that release's reads: seed ${seed}`, async () => {
-      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: 'members' })
+    it(`hold on members of 0.6.0, apart from that release's reads: seed ${seed}`, async () => {
+      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { members: '0.6.0' } })
       assertRules(run, /read sees a later write/)
       assert.ok(
         Object.values(run.logs)
