@@ -64,6 +64,28 @@ describe('closing from a callback @slow', () => {
         assert.doesNotMatch(warnings.messages.join(), /still|waited/)
       })
 
+  for (const [recipe, start] of Object.entries(recipes).slice(0, 3))
+    for (const [target, close] of Object.entries(closers).slice(1, 4))
+      test(`a ${recipe} that outlasts the close() of ${target} is repeated, not recorded as done`, async (ensemble) => {
+        const [coord, other] = ensemble.coords
+        const [own, others] = [coord.namespace('/app'), other.namespace('/app')]
+        await ensemble.until(Promise.all([others.jobs('mails').submit(1), others.workers('/tasks').submit(1)]))
+        const handle: Handle = await ensemble.until(
+          Promise.resolve(
+            start(own, async () => {
+              await ensemble.sleep(500)
+              void close(handle, own, coord)
+              await new Promise(() => {})
+            }),
+          ),
+        )
+        await ensemble.advance(200)
+        let laterRuns = 0
+        await ensemble.until(Promise.resolve(start(others, async () => void laterRuns++)))
+        await ensemble.advance(5000)
+        assert.equal(laterRuns, 1)
+      })
+
   test('a job awaits the close() of its own session', async (ensemble) => {
     const [coord] = ensemble.coords
     const session = await ensemble.until(coord.openSession())
