@@ -26,6 +26,8 @@ export interface AssignmentRecord {
   readonly report?: unknown
   /** The encoded names of the waits of a run that stays in memory. */
   readonly waitsFor?: readonly string[] | undefined
+  /** The path of the queue in which the run waits for room. */
+  readonly waitsForRoomIn?: string | undefined
   /** Set by a run that waits in memory. The dispatcher changes it to false to reclaim the slot. */
   readonly lingers?: boolean | undefined
 }

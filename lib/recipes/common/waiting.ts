@@ -30,7 +30,9 @@ export class Limiter {
   }
 }
 
+export const backOffMsMax = 2000
+
 /** Sleeps with exponential backoff: 50 ms after the first consecutive failure, doubling up to 2 s. */
 export function backOff(context: Pick<RecipeContext, 'clock'>, failures: number, signal?: AbortSignal): Promise<void> {
-  return sleep(context.clock, backoffMs({ first: 50, max: 2000 }, failures - 1), signal)
+  return sleep(context.clock, backoffMs({ first: 50, max: backOffMsMax }, failures - 1), signal)
 }

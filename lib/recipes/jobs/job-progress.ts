@@ -4,15 +4,16 @@ import { suspensionIn } from '../../core/jobs/run-record.ts'
 import { hasCode, type RecipeSession, readNode, toJson } from '../common/context.ts'
 import { splitRecord } from './jobs-tree.ts'
 
-export type Progress = Pick<AssignmentRecord, 'report' | 'waitsFor' | 'lingers'>
+export type Progress = Pick<AssignmentRecord, 'report' | 'waitsFor' | 'lingers' | 'waitsForRoomIn'>
 
 export function parseProgress(assignment: Uint8Array | undefined): Progress {
   const { record } = splitRecord(assignment)
-  const { report, lingers } = record
+  const { report, lingers, waitsForRoomIn } = record
   return {
     report,
     waitsFor: suspensionIn(record).waitsFor,
     lingers: typeof lingers === 'boolean' ? lingers : undefined,
+    waitsForRoomIn: typeof waitsForRoomIn === 'string' ? waitsForRoomIn : undefined,
   }
 }
 

@@ -13,7 +13,8 @@ import {
   type RecipeSession,
   retryThroughOutages,
 } from '../common/context.ts'
-import { below } from '../common/paths.ts'
+import { below, parentOf } from '../common/paths.ts'
+import { watchConsumer } from '../common/stall-warnings.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { Lock, lostError } from '../locks/held.ts'
 import { QueueMoves } from './queue-moves.ts'
@@ -74,7 +75,11 @@ export class QueueItem<V> extends Lock {
     const { unmoved } = QueueMoves.of(context)
     const held = { folder: paths.items, bytes: content.bytes }
     unmoved.add(held)
-    this.afterEnd(context.clock, () => unmoved.delete(held))
+    const stopWatching = watchConsumer(context, parentOf(paths.items))
+    this.afterEnd(context.clock, () => {
+      unmoved.delete(held)
+      stopWatching(this.#finished === undefined && !isClosed(consumerContextOf(context)))
+    })
   }
 
   /**

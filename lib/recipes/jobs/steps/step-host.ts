@@ -40,6 +40,7 @@ export interface StepHost {
     readonly timeout: Error | undefined
     retryInMs: number | undefined
     hasSignal(signal: AbortSignal): boolean
+    setLimit(limitMs: number, onExceeded: () => void): { cancel(): void }
     timeOut(error: CoordError): void
   }
   /** The path, czxid and data version of the job's node. */

@@ -204,8 +204,7 @@ export class StepTasks {
     const host = this.#host
     const { retryInMs } = host.run
     const { timeoutMs: ms } = host
-    const limit =
-      ms === undefined ? undefined : host.context.clock.setTimer(ms, () => this.#timeOut(task, execution, ms))
+    const limit = ms === undefined ? undefined : host.run.setLimit(ms, () => this.#timeOut(task, execution, ms))
     const execution: Execution = { own: new StepExecution(), limit, retryInMs, turn: this.#calls.turn }
     task.isNoted = false
     task.isArchived = false

@@ -1,0 +1,8 @@
+/** Describes a run for the CLI and the dashboard. This file is bundled for the browser, so it may import only types. */
+import type { TaskView } from './work.ts'
+
+/** Returns why a run is held up, or else its last error. */
+export function remarkOnRun({ state, waitsForRoomIn, error }: TaskView): string | undefined {
+  if (state === 'cancelled') return 'cancelled, but its handler is still running'
+  return waitsForRoomIn === undefined ? error : `waits for room in ${waitsForRoomIn}`
+}
