@@ -13,7 +13,7 @@ const day = 86_400_000
 export const signal: AbortSignal = new AbortController().signal
 const nothing = (): void => {}
 const fail = (id: string): Promise<never> => Promise.reject(new Error(`no ${id}`))
-const sleepIn = (client: Client, ms: number): Promise<void> => sleep(client.recipeContext().clock, ms)
+export const sleepIn = (client: Client, ms: number): Promise<void> => sleep(client.recipeContext().clock, ms)
 const kept = new WeakMap<Client, Map<string, unknown>>()
 
 /** Returns a value that lives as long as the client. */
