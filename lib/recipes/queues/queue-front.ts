@@ -8,7 +8,7 @@ import { type ListingOptions, listChildren } from '../common/parents.ts'
 import { Shared } from '../common/shared.ts'
 import { untilAborted } from '../common/waiting.ts'
 import { type Moved, moveDue } from './delayed-items.ts'
-import { isItem, type QueuePaths } from './queue-tree.ts'
+import { compareItems, hasLongSequence, isItem, prefixOf, type QueuePaths } from './queue-tree.ts'
 
 /**
  * The maximum number of times that a `take` call lists the items again after losing races to other consumers. After
@@ -124,13 +124,27 @@ export async function listFree(
   { watch, limit, signal }: Omit<ListingOptions, 'after'> & { readonly limit: number },
 ): Promise<Listing> {
   const held = new Set(await listChildren(session, taken, { watch, signal }))
-  for (let after: string | undefined; ; ) {
-    const page = await listChildren(session, items, { watch, after, limit, signal })
-    const names = page.filter((name) => !held.has(name) && isItem(name))
-    const hasMore = page.length === limit
-    if (names.length > 0 || !hasMore) return { names, hasMore }
-    after = page.at(-1)
+  const listAfter = async (start?: string): Promise<Listing> => {
+    for (let after = start; ; ) {
+      const page = await listChildren(session, items, { watch, after, limit, signal })
+      const names = page.filter((name) => !held.has(name) && isItem(name))
+      const hasMore = page.length === limit
+      if (names.length > 0 || !hasMore) return { names, hasMore }
+      after = page.at(-1)
+    }
   }
+  const { names, hasMore } = await listAfter()
+  if (!names.some(hasLongSequence)) return { names, hasMore }
+  const last = names.at(-1) as string
+  if (!hasMore) return { names: names.sort(compareItems), hasMore }
+  // Pages are in text order, in which 9999999999 follows 10000000000. Later pages may therefore have items that
+  // precede the longest names of this page's last priority.
+  const prefix = prefixOf(last)
+  const newest = names.toSorted(compareItems).at(-1) as string
+  const later = await listAfter(last === newest ? `${last.slice(0, prefix.length + 1)}~` : last)
+  const older = later.names.filter((name) => compareItems(name, newest) < 0)
+  const first = names.filter((name) => older[0] === undefined || compareItems(name, older[0]) < 0)
+  return { names: [...first, ...older].sort(compareItems), hasMore }
 }
 
 const fronts = new Shared<RecipeSession, QueueFront>((front) => front.hasNames)
