@@ -223,6 +223,10 @@ export class Revisions {
           return numberOf((created as { readonly path: string }).path)
         } catch (error) {
           if (!isConflict(error)) throw error
+          // A retry cannot help if another program has taken the record's name, or has created a node below a record.
+          const { code, index = 0 } = error
+          if (code === 'COORD_NOT_EMPTY' ? index > writes.length : code === 'COORD_NODE_EXISTS' && index === 0)
+            throw error
         }
       }
     })

@@ -6,6 +6,7 @@
 import { abortNow } from '../../base/aborts.ts'
 import { hasCode, type RecipeContext, type RecipeSession, retryThroughOutages } from '../common/context.ts'
 import { ensureParent } from '../common/parents.ts'
+import { backOff } from '../common/waiting.ts'
 import type { RunningLimits } from '../workers/assignment.ts'
 import type { Assigner } from '../workers/worker.ts'
 import { JobsMaster } from './fallback-master.ts'
@@ -67,10 +68,10 @@ export class JobDispatcherClient implements Assigner {
   async #enableDispatcher(session: RecipeSession): Promise<void> {
     const root = this.#root
     const open = (): Promise<unknown> => session.decide(root, { of: 'jobs', add: [], worker: '', end: [] })
-    for (;;) {
+    for (let attempts = 1; ; attempts += 1) {
       const { error } = await retryThroughOutages(this.#context, session, open)
       if (!hasCode(error, 'COORD_NO_NODE')) return
-      await ensureParent(this.#context, session, root).catch(() => {})
+      await ensureParent(this.#context, session, root).catch(() => backOff(this.#context, attempts))
     }
   }
 }

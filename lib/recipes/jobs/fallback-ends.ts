@@ -15,6 +15,7 @@ import {
 } from '../common/context.ts'
 import { ensureParent } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
+import { backOff } from '../common/waiting.ts'
 
 /**
  * Identifies the job attempt whose outcome is being recorded: the path and czxid of the assignment node, and the path
@@ -50,12 +51,17 @@ export class JobEnds {
     const path = below(parent, name)
     const removal = this.#removal
     const creation = { type: 'create', path, data, mode: 'persistent-ttl', ttlMs } as const
-    for (let isOther = false; ; ) {
+    for (let isOther = false, waits = 0; ; ) {
       // Replace the node left by a previous job with the same id.
       const clearing = isOther ? [{ type: 'delete', path } as const] : []
       const { outcome, error } = await this.#end([...removal, ...clearing, creation])
       if (outcome !== 'refused' || hasCode(error, 'COORD_LOCK_LOST')) return 'done'
       if (!isConflict(error)) return { error }
+      if (error.code === 'COORD_NOT_EMPTY') {
+        // A node of another program blocks the deletion. Keep the job until it is removed, or the job would run again.
+        await backOff(this.#context, ++waits)
+        continue
+      }
       if ((error.index ?? 0) < removal.length) return 'changed'
       if (hasCode(error, 'COORD_NO_NODE') && !isOther) {
         try {

@@ -19,6 +19,9 @@ const pageSize = 100
 /** The maximum wait before rereading the wall clock, which may have been adjusted. */
 const pollIntervalMsMax = 60_000
 
+/** The wait before another attempt to move an item that was skipped. */
+const retryMs = 2000
+
 export interface Moved {
   /** The number of items that were moved. */
   readonly count: number
@@ -56,11 +59,17 @@ export async function moveDue(
   const isThere = (await session.exists(paths.delayed, { signal })) !== undefined
   if (!isThere && (watch === undefined || (await session.exists(paths.delayed, { watch, signal })) === undefined))
     return { count, nextMs: undefined }
-  for (;;) {
-    const names = await listChildren(session, paths.delayed, { watch, limit: pageSize, signal })
+  /** Whether due items were skipped. A node of another program, such as a child, may prevent their move. */
+  let isBlocked = false
+  const done = (nextMs?: number): Moved => ({
+    count,
+    nextMs: isBlocked ? Math.min(nextMs ?? retryMs, retryMs) : nextMs,
+  })
+  for (let after: string | undefined; ; ) {
+    const names = await listChildren(session, paths.delayed, { watch, after, limit: pageSize, signal })
     const delayed = names.flatMap((name) => delayedOf(name) ?? [])
     const [first] = delayed
-    if (first === undefined) return { count, nextMs: undefined }
+    if (first === undefined) return done()
     let now = context.clock.wallNow()
     if (first.dueAt <= now) {
       // Write to the parent node to read the leader's clock from the resulting mtime. If the node is missing, all items
@@ -69,10 +78,13 @@ export async function moveDue(
       now = Math.min(now, stat?.mtime ?? 0)
     }
     const due = delayed.filter(({ dueAt }) => dueAt <= now)
-    if (due.length === 0) return { count, nextMs: Math.min(first.dueAt - now, pollIntervalMsMax) }
+    if (due.length === 0) return done(Math.min(first.dueAt - now, pollIntervalMsMax))
     const moved = await Promise.all(due.map((item) => move(context, session, paths, item)))
     throwIfAborted(signal)
     count += moved.filter(Boolean).length
+    if (moved.includes(true)) continue
+    isBlocked = true
+    after = due.at(-1)?.id
   }
 }
 
