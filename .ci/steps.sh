@@ -8,7 +8,7 @@
 #
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
-full_groups='world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments crashes'
+full_groups='comparison world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments crashes'
 full_groups+=' zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # The gate installs only package versions that were published before this date. Advance it with each release.
@@ -29,6 +29,7 @@ steps_of() {
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
         --skip deleted-at-random
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
+      simulated npm run compare -- --sample
       simulated npm run world -- --start 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
@@ -42,6 +43,10 @@ steps_of() {
         stores-of-releases /upgrade.test adapters/cli/restore
       real_time npm run test:package -- first-steps doc-examples
       real_time npm start
+      ;;
+    comparison)
+      simulated npm run compare -- pipelines --start "$START" --seeds 40
+      for family in shutdowns calls recoveries; do simulated npm run compare -- "$family" --start "$START"; done
       ;;
     world)
       simulated npm run world -- --start "$START" --seeds 200

@@ -1,0 +1,8 @@
+/** The outcomes that may be worse than in the previous release. Empty this list after each release. */
+export interface Accepted {
+  /** Matches lines of the report, which have the form `family | scenario | entry: before -> after`. */
+  readonly line: RegExp
+  readonly reason: string
+}
+
+export const accepted: readonly Accepted[] = []

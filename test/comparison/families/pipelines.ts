@@ -1,0 +1,180 @@
+/** Generated pipelines whose backlog fills a small memory budget, beside a service with small, unrelated writes. */
+import type { CoordError, Held, JobRun, Queue } from '../../../lib/index.ts'
+import { describePipeline, type Pipeline, pipelineOf, type Stage } from '../pipeline-generator.ts'
+import type { Api, Outcome, RunContext, Scenario } from '../scenario.ts'
+
+const minute = 60_000
+/** A pipeline has stalled if it finishes no new item for this long. */
+const patienceMs = 10 * minute
+const sampleSeeds = [1, 2, 3]
+
+const isRejection = (error: unknown): boolean => (error as CoordError).code === 'COORD_QUOTA_EXCEEDED'
+
+async function runPipeline(
+  api: Api,
+  { seed, warnings }: RunContext,
+  { budget, source, roots, stages }: Pipeline,
+): Promise<Outcome> {
+  await using ensemble = await api.createTestEnsemble({ size: 1, seed, valueEncoding: 'json', memoryBudget: budget })
+  const [coord] = ensemble.coords
+  const bodies = stages.map(({ bytes }) => 'x'.repeat(bytes))
+  const [started, done, errors] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  let [starts, duplicates, failures, progressAt, isOver] = [0, 0, 0, 0, false]
+
+  const itemOf = (index: number, key: string) => ({ index, key, body: bodies[index] })
+  const tasksOf = (name: string) =>
+    coord.workers(`/${name}`, { attempts: stages.find(({ queue }) => queue === name)?.attempts })
+
+  function submit(index: number, key: string): Promise<unknown> {
+    const { kind, queue, hasIds, goesFirst, keptMs } = stages[index] as Stage
+    const value = itemOf(index, key)
+    if (kind === 'items') return coord.queue(`/${queue}`).put(value)
+    if (kind === 'tasks') return tasksOf(queue).submit(value, hasIds ? { id: key } : {})
+    const id = hasIds && index > 0 ? { id: key, idKeptMs: 60 * minute } : {}
+    return coord.jobs(queue).submit(value, { ...id, keptMs, priority: goesFirst ? -index : 0 })
+  }
+
+  async function submitWithRetries(index: number, key: string, signal?: AbortSignal): Promise<void> {
+    for (let tries = 1; !isOver; tries += 1) {
+      signal?.throwIfAborted()
+      try {
+        return void (await submit(index, key))
+      } catch (error) {
+        if (!isRejection(error)) throw error
+        await ensemble.sleep(Math.min(1000 * tries, 20_000))
+      }
+    }
+  }
+
+  async function submitFollowUps(index: number, parentKey: string, run: Held) {
+    const { kind, queue, fanOut, style, goesFirst } = stages[index] as Stage
+    const keys = Array.from({ length: fanOut }, (_, number) => `${parentKey}-${number}`)
+    const child = (key: string) =>
+      (run as JobRun).child(key, coord.jobs(queue), itemOf(index, key), { priority: goesFirst ? -index : 0 })
+    if (kind === 'children') await Promise.all(keys.map(child))
+    else if (style === 'parallel') await Promise.all(keys.map((key) => submit(index, key)))
+    else
+      for (const key of keys)
+        await (style === 'serial' ? submit(index, key) : submitWithRetries(index, key, run.signal))
+  }
+
+  async function handle(item: unknown, run: Held) {
+    const { index, key } = item as { index: number; key?: string }
+    if (key === undefined) throw new Error('a dead letter')
+    const [stage, next] = [stages[index] as Stage, stages[index + 1]]
+    const work = async () => {
+      starts += 1
+      started.add(key)
+      await ensemble.sleep(stage.workMs)
+      if (stage.writesReceipt) await coord.keyValue('receipts').set(key, true, { ttlMs: 60 * minute })
+    }
+    // A job with children is replayed, so its side effect belongs in a step.
+    await (next?.kind === 'children' ? (run as JobRun).step('work', work) : work())
+    if (next !== undefined) await submitFollowUps(index + 1, key, run)
+    if (done.has(key)) duplicates += 1
+    else progressAt = ensemble.now
+    done.add(key)
+    return stage.resultBytes > 0 ? 'r'.repeat(stage.resultBytes) : undefined
+  }
+
+  async function consume(queue: Queue<unknown>) {
+    while (!isOver) {
+      const item = await queue.take()
+      try {
+        await handle(item.value, item)
+        await item.done()
+      } catch (error) {
+        if (!isRejection(error)) throw error
+        await ensemble.sleep(10_000)
+        await item.release()
+      }
+    }
+  }
+
+  async function startWorker({ kind, queue, capacity, attempts, timeoutMs }: Stage) {
+    if (kind === 'items')
+      return void Array.from({ length: capacity }, () => consume(coord.queue(`/${queue}`)).catch(report))
+    const worker = await (kind === 'tasks'
+      ? tasksOf(queue).work(handle, { capacity, timeoutMs })
+      : coord.jobs(queue).work(handle, { capacity, attempts, timeoutMs }))
+    worker.on('failed', () => (failures += 1))
+  }
+  const report = (error: CoordError) => isOver || errors.add(error.code ?? error.message)
+
+  // 1.1 MiB of dead letters make a queue count as long.
+  for (const { queue } of stages.filter(({ trouble }) => trouble === 'dead letters')) {
+    const worker = await ensemble.until(coord.jobs(queue).work(handle, { attempts: 1 }))
+    worker.on('failed', () => {})
+    for (let count = 0; count < 11; count += 1)
+      await ensemble.until(coord.jobs(queue).submit({ body: 'x'.repeat(100 * 1024) }))
+    await ensemble.advance(1000)
+    await ensemble.until(worker.close())
+  }
+
+  let accepted = 0
+  try {
+    for (; accepted < roots; accepted += 1) await ensemble.until(submit(0, `${accepted}`))
+  } catch (error) {
+    if (!isRejection(error)) throw error
+  }
+  const produce = async () => {
+    for (let number = accepted; number < roots; number += 1) await submitWithRetries(0, `${number}`)
+  }
+  if (source === 'steady') produce().catch(report)
+
+  for (const [index, stage] of stages.entries()) {
+    if (stage.queue !== `stage-${index}` || stage.trouble === 'no worker') continue
+    ensemble
+      .sleep(stage.trouble === 'late worker' ? 3 * minute : 0)
+      .then(() => startWorker(stage))
+      .catch(report)
+  }
+
+  let [expected, count] = [0, source === 'steady' ? roots : accepted]
+  for (const [index, { fanOut, trouble }] of stages.entries()) {
+    if (index > 0) count *= fanOut
+    if (trouble !== 'no worker') expected += count
+  }
+
+  // The cap on the starts only saves time: such a seed is far worse than any that finishes.
+  const startsMax = 3 * expected + 100
+  let [logins, rejectedLogins] = [0, 0]
+  while (done.size < expected && ensemble.now - progressAt < patienceMs && starts < startsMax) {
+    await ensemble.advance(ensemble.now - progressAt < minute ? 2000 : 20_000)
+    logins += 1
+    await ensemble
+      .until(coord.keyValue('logins').set(`${logins}`, 1, { ttlMs: 1000 }))
+      .catch(() => (rejectedLogins += 1))
+  }
+  const isFinished = done.size === expected
+  const finishedMs = Math.round(progressAt)
+  // Duplicates may still be waiting.
+  for (let before = -1; isFinished && before !== starts && starts < startsMax; await ensemble.advance(21_000))
+    before = starts
+  isOver = true
+  const isReported = failures > 0 || [...warnings].some((code) => /RETRYING|STILL_WAITING/.test(code))
+  // A pipeline that stalls early repeats little, so these figures are comparable only if it finishes.
+  const effort = { 'repeated runs': starts - started.size, 'rejects unrelated writes': rejectedLogins > 0 }
+  return {
+    costs: {
+      stalls: !isFinished,
+      'stalls silently': !isFinished && !isReported,
+      'items done twice': duplicates,
+      failures,
+      ...(isFinished && effort),
+    },
+    times: { finishes: isFinished ? finishedMs : undefined },
+    results: { errors: [...errors].sort().join() || 'ok' },
+  }
+}
+
+export function* scenarios(seeds: readonly number[]): Iterable<Scenario> {
+  for (const seed of seeds) {
+    const pipeline = pipelineOf(seed)
+    yield {
+      name: `seed ${seed} | ${describePipeline(pipeline)}`,
+      isSample: sampleSeeds.includes(seed),
+      run: (api, context) => runPipeline(api, context, pipeline),
+    }
+  }
+}

@@ -1,0 +1,308 @@
+/**
+ * A call of every asynchronous method of the public API. It imports only types from the library, so that it runs on any
+ * release.
+ */
+import type { Client, Coord, JobRun } from '../../lib/index.ts'
+import type { TaskRun } from '../../lib/recipes/index.ts'
+
+type Open<H> = (client: Client, coord: Coord<unknown>) => H | Promise<H>
+type Call<H> = (handle: H) => Promise<unknown>
+interface Row {
+  readonly open: Open<unknown>
+  readonly call: Call<unknown>
+}
+
+/** Each call gets its own handle, in its own namespace. A method can have more rows, named `method, situation`. */
+export const rows = new Map<string, Row>()
+
+function add<H>(type: string, open: Open<H>, calls: Readonly<Record<string, Call<H>>>): void {
+  for (const [method, call] of Object.entries(calls))
+    rows.set(`${type}.${method}`, { open, call: call as Call<unknown> })
+}
+
+const nothing = () => {}
+const close = (handle: { close(): Promise<void> }) => handle.close()
+const release = (handle: { release(): Promise<void> }) => handle.release()
+const instance = { url: 'http://10.0.0.5:8080' }
+const audience = { percent: 50 }
+
+/** Resolves with the first argument that `start` passes to its callback. The callback runs until its signal aborts. */
+function running<R extends { signal: AbortSignal }, H>(start: (callback: (run: R) => Promise<void>) => H) {
+  return new Promise<{ run: R; handle: H }>((resolve) => {
+    const handle = start((run) => {
+      resolve({ run, handle })
+      return new Promise((stop) => (run.signal.aborted ? stop() : run.signal.addEventListener('abort', () => stop())))
+    })
+  })
+}
+
+const runningJob = (client: Client) =>
+  running(async (callback: (run: JobRun) => Promise<void>) => {
+    const worker = await client.jobs('mails').work((_, run) => callback(run))
+    await client.jobs('mails').submit(1)
+    return worker
+  })
+
+const runningTask = (client: Client) =>
+  running(async (callback: (run: TaskRun) => Promise<void>) => {
+    const worker = await client.workers('/tasks').work((_, run) => callback(run))
+    await client.workers('/tasks').submit(1)
+    return worker
+  })
+
+add('Client', (client) => client, {
+  addAuth: (client) => client.addAuth('digest', 'ann:secret'),
+  addWatch: (client) => client.addWatch('/a', 'persistent', nothing),
+  awaitZxid: (client) => client.awaitZxid(2n ** 62n),
+  cache: (client) => client.cache('/a'),
+  claim: (client) => client.claim('key'),
+  create: (client) => client.create('/a'),
+  createWithStat: (client) => client.createWithStat('/a'),
+  delete: (client) => client.delete('/a', { recursive: true }),
+  deleteQuota: (client) => client.deleteQuota('/a'),
+  durably: (client) => client.durably(() => client.create('/a')),
+  exists: (client) => client.exists('/a'),
+  getAcl: (client) => client.getAcl('/a'),
+  getAllChildrenNumber: (client) => client.getAllChildrenNumber('/a'),
+  getChildren: (client) => client.getChildren('/a'),
+  getData: (client) => client.getData('/a'),
+  getEphemerals: (client) => client.getEphemerals(),
+  getMode: (client) => client.getMode('/a'),
+  getQuota: (client) => client.getQuota('/a'),
+  lock: (client) => client.lock('/a'),
+  lockAll: (client) => client.lockAll(['/a', '/b']),
+  lockStatus: (client) => client.lockStatus('/a'),
+  multi: (client) => client.multi([{ type: 'create', path: '/a' }]),
+  multiRead: (client) => client.multiRead([{ type: 'getData', path: '/a' }]),
+  openSession: (client) => client.openSession(),
+  removeWatches: (client) => client.removeWatches('/a'),
+  requestRelease: (client) => client.requestRelease('/a'),
+  runOnce: (client) => client.runOnce('key', nothing),
+  setAcl: (client) => client.setAcl('/a', [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]),
+  setData: (client) => client.setData('/a', 1),
+  setQuota: (client) => client.setQuota('/a', { hardCount: 1 }),
+  sync: (client) => client.sync(),
+  treeCache: (client) => client.treeCache('/a'),
+  tryLock: (client) => client.tryLock('/a'),
+  whoAmI: (client) => client.whoAmI(),
+  withLock: (client) => client.withLock('/a', nothing),
+})
+add(
+  'Client',
+  async (client) => {
+    await Promise.all([client.lock('/a'), client.services.register('api', instance), client.openSession()])
+    await client.jobs('mails').work(nothing)
+    return client
+  },
+  { close },
+)
+add('Client', (client) => running((callback) => client.singleton('one', callback)).then(() => client), {
+  'close, with a singleton': close,
+})
+add('Coord', (_, coord) => coord, {
+  canStop: (coord) => coord.canStop(),
+  ready: (coord) => coord.ready(),
+  reconfigure: (coord) => coord.reconfigure({ voters: 3 }),
+  transferLeadership: (coord) => coord.transferLeadership('b'),
+})
+add('Session', (client) => client.openSession({ timeoutMs: 600_000 }), {
+  close,
+  openStream: (session) => session.openStream({ path: '/', depth: 0 } as never, nothing as never),
+})
+add('Transaction', (client) => client.transaction().create('/a'), { commit: (transaction) => transaction.commit() })
+add('Watch', (client) => client.watch('/a'), {
+  close,
+  next: (watch) => watch.next(),
+  return: (watch) => watch.return(),
+})
+
+add('Lock', (client) => client.lock('/a'), { release })
+add('Lock', (client) => client.semaphore('/a', 1).acquire(), { 'release, of a lease': release })
+add('MultiLock', (client) => client.lockAll(['/a', '/b']), { release })
+add('Semaphore', (client) => client.semaphore('/a', 1), {
+  acquire: (semaphore) => semaphore.acquire(),
+  resize: (semaphore) => semaphore.resize(2),
+  tryAcquire: (semaphore) => semaphore.tryAcquire(),
+})
+add('Election', (client) => running((callback) => client.elect('/a', { onElected: callback, onLeader: nothing })), {
+  close: ({ handle }) => handle.close(),
+  resign: ({ handle }) => handle.resign(),
+})
+add(
+  'Election',
+  async (client) => {
+    await running((callback) => client.elect('/a', callback))
+    return client.elect('/a', nothing)
+  },
+  { 'close, of a waiting candidate': close },
+)
+add('Schedule', (client) => client.schedule('idle', { everyMs: 3_600_000 }, nothing), {
+  close,
+  history: (schedule) => schedule.history(),
+})
+add('Schedule', (client) => running((callback) => client.schedule('busy', { everyMs: 1000 }, callback)), {
+  'close, with a running job': ({ handle }) => handle.close(),
+})
+add('Barrier', (client) => client.barrier('/a'), {
+  remove: (barrier) => barrier.remove(),
+  set: (barrier) => barrier.set(),
+  wait: (barrier) => barrier.wait(),
+})
+add('DoubleBarrier', (client) => client.doubleBarrier('/a', 2), { enter: (barrier) => barrier.enter() })
+add(
+  'DoubleBarrier',
+  async (client) => {
+    const barrier = client.doubleBarrier('/a', 1)
+    await barrier.enter()
+    return barrier
+  },
+  { close, leave: (barrier) => barrier.leave() },
+)
+
+add('Services', (client) => client.services, {
+  register: (services) => services.register('api', instance),
+  watch: (services) => services.watch('api'),
+})
+add('ServiceView', (client) => client.services.watch('api'), {
+  close,
+  pick: (view) => view.pick(),
+  'pick, with timeoutMs': (view) => view.pick({ timeoutMs: 5000 }),
+})
+add('Registration', (client) => client.services.register('api', instance), {
+  close,
+  drain: (registration) => registration.drain(),
+  'drain, with timeoutMs': (registration) => registration.drain({ timeoutMs: 5000 }),
+  'drain, with graceMs': (registration) => registration.drain({ graceMs: 1000 }),
+  resume: (registration) => registration.resume(),
+  'resume, with timeoutMs': (registration) => registration.resume({ timeoutMs: 5000 }),
+  update: (registration) => registration.update({ weight: 2 }),
+  'update, with timeoutMs': (registration) => registration.update({ weight: 2 }, { timeoutMs: 5000 }),
+})
+add('Group', (client) => client.group('/a'), { join: (group) => group.join(), watch: (group) => group.watch() })
+add('GroupView', (client) => client.group('/a').watch(), { close })
+add('GroupMembership', (client) => client.group('/a').join(), {
+  close,
+  leave: (membership) => membership.leave(),
+  update: (membership) => membership.update(1),
+  'update, with timeoutMs': (membership) => membership.update(1, { timeoutMs: 5000 }),
+})
+
+add('Cache', (client) => client.cache('/a'), {
+  cancelRollOut: (cache) => cache.cancelRollOut(),
+  close,
+  completeRollOut: (cache) => cache.completeRollOut(),
+  revisions: (cache) => cache.revisions(),
+  rollOut: (cache) => cache.rollOut(1, audience),
+  rollback: (cache) => cache.rollback(1),
+  set: (cache) => cache.set(1),
+  widenRollOut: (cache) => cache.widenRollOut(audience),
+})
+add('TreeCache', (client) => client.treeCache('/a'), {
+  cancelRollOut: (cache) => cache.cancelRollOut(),
+  close,
+  completeRollOut: (cache) => cache.completeRollOut(),
+  publish: (cache) => cache.publish({ b: 1 }),
+  revisions: (cache) => cache.revisions(),
+  rollOut: (cache) => cache.rollOut({ b: 1 }, audience),
+  rollback: (cache) => cache.rollback(1),
+  widenRollOut: (cache) => cache.widenRollOut(audience),
+})
+add('Counter', (client) => client.counter('/a'), {
+  add: (counter) => counter.add(),
+  compareAndSet: (counter) => counter.compareAndSet(0, 1),
+  get: (counter) => counter.get(),
+})
+add('Names', (client) => client.names('/a'), {
+  bind: (names) => names.bind('b', 'c'),
+  rebind: (names) => names.rebind('b', 'c'),
+  resolve: (names) => names.resolve('b'),
+  unbind: (names) => names.unbind('b'),
+  watch: (names) => names.watch('b'),
+})
+add('WatchedName', (client) => client.names('/a').watch('b'), { close })
+add('Ids', (client) => client.names('/a').ids(), { next: (ids) => ids.next() })
+add('KeyValue', (client) => client.keyValue('a'), {
+  add: (store) => store.add('b'),
+  clear: (store) => store.clear(),
+  delete: (store) => store.delete('b'),
+  get: (store) => store.get('b'),
+  keys: (store) => store.keys(),
+  set: (store) => store.set('b', 1),
+})
+add('RateLimit', (client) => client.rateLimit('a', { limit: 1, perMs: 3_600_000 }), {
+  giveBack: (limit) => limit.giveBack(),
+  reset: (limit) => limit.reset(),
+  status: (limit) => limit.status(),
+  take: (limit) => limit.take(),
+  tryTake: (limit) => limit.tryTake('b'),
+  use: (limit) => limit.use('b'),
+})
+add('RateLimitAnswer', (client) => client.rateLimit('a', { limit: 1, perMs: 3_600_000 }).use('b'), {
+  giveBack: (answer) => answer.giveBack(),
+})
+add('Topic', (client) => client.topic('/a'), {
+  publish: (topic) => topic.publish(1),
+  subscribe: (topic) => topic.subscribe(nothing),
+})
+add('Subscription', (client) => client.topic('/a').subscribe(nothing), { close })
+
+add('Queue', (client) => client.queue('/a'), {
+  put: (queue) => queue.put(1),
+  size: (queue) => queue.size(),
+  take: (queue) => queue.take(),
+  tryTake: (queue) => queue.tryTake(),
+})
+add('Queue', async (client) => ({ queue: client.queue('/a'), id: await client.queue('/a').put(1) }), {
+  remove: ({ queue, id }) => queue.remove(id),
+})
+add(
+  'QueueItem',
+  async (client) => {
+    await client.queue('/a').put(1)
+    return client.queue('/a').take()
+  },
+  { done: (item) => item.done(), release },
+)
+add('SynchronousQueue', (client) => client.synchronousQueue('/a'), {
+  put: (queue) => queue.put(1),
+  take: (queue) => queue.take(),
+})
+add('Workers', (client) => client.workers('/a'), {
+  partition: (workers) => workers.partition({ b: 1 }),
+  status: (workers) => workers.status(),
+  submit: (workers) => workers.submit(1),
+  work: (workers) => workers.work(nothing),
+})
+add('SubmittedTask', (client) => client.workers('/a').submit(1), {
+  cancel: (task) => task.cancel(),
+  finished: (task) => task.finished(),
+})
+add('Worker', (client) => client.workers('/a').work(nothing), { close, drain: (worker) => worker.drain() })
+add('Worker', (client) => client.jobs('a').work(nothing), { 'close, of jobs': close })
+add('Worker', runningTask, { 'close, with a running task': async ({ handle }) => close(await handle) })
+add('Worker', runningJob, { 'close, with a running job': async ({ handle }) => close(await handle) })
+add('TaskRun', runningTask, { report: ({ run }) => run.report(1) })
+add('Jobs', (client) => client.jobs('a'), {
+  counts: (jobs) => jobs.counts(),
+  failed: (jobs) => jobs.failed(),
+  list: (jobs) => jobs.list('failed'),
+  pause: (jobs) => jobs.pause(),
+  resume: (jobs) => jobs.resume(),
+  submit: (jobs) => jobs.submit(1),
+  work: (jobs) => jobs.work(nothing),
+})
+add('Job', (client) => client.jobs('a').submit(1), {
+  cancel: (job) => job.cancel(),
+  result: (job) => job.result(),
+  retry: (job) => job.retry(),
+  send: (job) => job.send('event'),
+  status: (job) => job.status(),
+  steps: (job) => job.steps(),
+})
+add('JobRun', async (client) => ({ ...(await runningJob(client)), children: client.jobs('children') }), {
+  child: ({ run, children }) => run.child('a', children, 1),
+  report: ({ run }) => run.report(1),
+  sleep: ({ run }) => run.sleep('a', 1),
+  step: ({ run }) => run.step('a', nothing),
+  waitFor: ({ run }) => run.waitFor('a'),
+})
