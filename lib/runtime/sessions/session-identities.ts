@@ -1,20 +1,20 @@
 /** The identities of a hosted session, and the verification of the `auth` calls that add to them. */
+import { createHash } from 'node:crypto'
 import { CoordError, messageOf } from '../../base/errors.ts'
 import { type Identity, noIdentities } from '../../core/tree/acl.ts'
-import type { CallResult, SessionCall, SessionOpening } from '../../ports/session-link.ts'
+import { type CallResult, identitiesMax, type SessionCall, type SessionOpening } from '../../ports/session-link.ts'
 import type { Authentication } from './authentication.ts'
 
 type AuthCall = Extract<SessionCall, { kind: 'auth' }>
 type Options = Pick<SessionOpening, 'address' | 'proven' | 'superDigest'>
-
-/** The maximum number of identities per session. It is small because every write carries all of them. */
-const identitiesMax = 64
 
 export class SessionIdentities {
   /** The array is replaced when identities are added, so a call can keep the identities with which it started. */
   list: readonly Identity[]
   /** The call that is being verified asynchronously. */
   verifying: AuthCall | undefined
+  /** The hashes of the identities that `auth` calls have proved, as opposed to the connection. */
+  #proved: readonly string[] = []
   readonly #authentication: Authentication
   readonly #superDigest: string | undefined
 
@@ -26,6 +26,8 @@ export class SessionIdentities {
 
   /** Returns the call's result, or returns undefined and passes the result to `onVerified` later. */
   verify(call: AuthCall, onVerified: (result: CallResult) => void): CallResult | undefined {
+    const { unlessProved = [] } = call
+    if (unlessProved.length > 0 && unlessProved.every((hash) => this.#proved.includes(hash))) return { type: 'done' }
     const isWanted = (): boolean => this.verifying === call
     const finish = (result: () => CallResult): void => {
       if (!isWanted()) return
@@ -63,9 +65,16 @@ export class SessionIdentities {
         reason: `a session can have at most ${identitiesMax} identities`,
       }
     this.list = [...known, ...added]
-    return { type: 'done' }
+    const proves = [...new Set(found.map(hashOf))]
+    this.#proved = [...new Set([...this.#proved, ...proves])]
+    return { type: 'done', proves }
   }
 }
+
+const hashOf = ({ scheme, id }: Identity): string =>
+  createHash('sha256')
+    .update(JSON.stringify([scheme, id]))
+    .digest('base64')
 
 function authErrorOf(error: unknown): CallResult {
   const code = error instanceof CoordError ? error.code : 'COORD_AUTH_FAILED'
