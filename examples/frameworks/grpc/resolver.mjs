@@ -18,10 +18,10 @@ export function registerCoordResolver(coord) {
       this.#listener = listener
     }
 
-    // gRPC calls this method to start, and again after a connection fails. It must not call the listener synchronously.
+    // gRPC calls this method to start, and again after a connection fails. The view is already current then. An answer
+    // would reset gRPC's backoff, so that it asks again at once for as long as an instance is unreachable.
     updateResolution() {
       if (this.#watching === undefined) void this.#watch()
-      else setImmediate(() => this.#publish())
     }
 
     // gRPC also destroys the resolver of an idle channel, and starts it again later.

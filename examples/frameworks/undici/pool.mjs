@@ -1,6 +1,8 @@
 import { BalancedPool } from 'undici'
 
-const originOf = ({ url }) => new URL(url).origin
+// An instance has no `url` if it was registered or updated with `address` and `port`.
+const originOf = ({ url, address, port }) =>
+  new URL(url ?? `http://${address.includes(':') ? `[${address}]` : address}:${port}`).origin
 
 /** Balances requests over the available instances of a service view. */
 export function poolOf(view) {

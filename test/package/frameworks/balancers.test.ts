@@ -1,7 +1,7 @@
 /** The gRPC and undici examples under load, while their servers are deployed and stopped. */
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { execFileSync, spawn } from 'node:child_process'
+import { copyFileSync, rmSync } from 'node:fs'
 import { runCli } from '../../integration/adapters/run-cli.ts'
 import { Children, kill, outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -9,13 +9,22 @@ import { installExample } from '../../support/install.ts'
 import { until } from '../../support/until.ts'
 
 for (const name of ['grpc', 'undici'])
-  it(`the ${name} example fails no request in nine rolling restarts, and stops without a quorum`, async () => {
-    const folder = installExample(name)
-    try {
-      await deploy(folder)
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+  describe(`the ${name} example`, () => {
+    let cwd = ''
+    before(() => {
+      cwd = installExample(name)
+    })
+    after(() => rmSync(cwd, { recursive: true }))
+
+    it('fails no request in nine rolling restarts, and stops without a quorum', () => deploy(cwd))
+
+    it('stays idle while an instance without a URL is unreachable', async () => {
+      copyFileSync(new URL('idle-caller.mjs', import.meta.url), `${cwd}/idle-caller.mjs`)
+      const args = ['idle-caller.mjs', name, `${(await freePorts(1))[0]}`]
+      const { work, error } = JSON.parse(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }))
+      assert.match(error, /ECONNREFUSED/)
+      assert.ok(work > 0 && work < 30, `${work} resolutions and connections`)
+    })
   })
 
 async function deploy(cwd: string): Promise<void> {
