@@ -32,6 +32,13 @@ describe('memberFromEnvironment', () => {
     assert.deepEqual([fourth.advertise, fourth.peers], [at(3), peers])
   })
 
+  it("reads the variable that PM2's instance_var names, unless a numbered container passes size", async () => {
+    const variables = { instance_var: 'ID', ID: '1', instances: '3', name: 'mailer' }
+    for (const hostname of ['server', 'web-1'])
+      assert.deepEqual(await memberFrom({}, { ...nowhere, hostname, variables }), await memberFrom({}, instance(1)))
+    assert.equal((await memberFrom({ size: 3 }, { ...nowhere, hostname: 'web-1', variables })).name, 'web-1')
+  })
+
   it('supports StatefulSets with FQDN host names or ordinals that start at 1', async () => {
     const full = { ...pod(1), hostname: 'orders-1.orders.shop.svc.cluster.local' }
     assert.deepEqual(await memberFrom({ size: 3 }, full), await memberFrom({ size: 3 }, pod(1)))
