@@ -83,14 +83,17 @@ spec:
             matchLabels:
               app: orders
           matchLabelKeys: [pod-template-hash]
-        # Remove this constraint if your nodes have no zone label, because it would turn off the spreading over hosts.
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app: orders
-          matchLabelKeys: [pod-template-hash]
+      # Prefer one pod per zone too. A second constraint would turn off all spreading on nodes without a zone label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app: orders
+                matchLabelKeys: [pod-template-hash] # needs Kubernetes 1.31
       containers:
         - name: orders
           image: registry.example/orders:1
