@@ -2,8 +2,10 @@
  * Computes a schedule's run times from a cron expression or an interval. The cost of a query does not depend on how far
  * into the past it reaches.
  */
+
 import { Cron } from 'croner'
 import { checkOptions, isObject, roundMs, textOf } from '../../api/options/checks.ts'
+import { emitWarning } from '../../base/warnings.ts'
 import { rejectAwsDialect } from './cron-dialects.ts'
 
 /**
@@ -33,7 +35,10 @@ export interface Times {
 export function timesOf(times: ScheduleTimes, timeZone: string | undefined): Times {
   if (typeof times === 'string') {
     rejectAwsDialect(times)
-    return timeZone === undefined ? agreedTimes(times) : cronTimes(times, timeZone)
+    if (timeZone === undefined) return agreedTimes(times)
+    const inZone = cronTimes(times, timeZone)
+    warnIfAbbreviated(timeZone)
+    return inZone
   }
   if (!isObject(times)) {
     const text = textOf(times)
@@ -117,6 +122,19 @@ function cronTimes(expression: string, timeZone: string | undefined): Times {
   parsed.set(key, new WeakRef(times))
   unused.register(times, key)
   return times
+}
+
+const warnedZones = new Set<string>()
+
+/** `Intl` accepts abbreviations, but 'BST' is Bangladesh, and 'EST' has no daylight saving time. */
+function warnIfAbbreviated(timeZone: string): void {
+  if (!/^(?!UTC|UCT|GMT)[A-Z]{3}$/i.test(timeZone) || warnedZones.has(timeZone) || !isTimeZone(timeZone)) return
+  warnedZones.add(timeZone)
+  const zone = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
+  emitWarning(
+    'COORD_WARN_SCHEDULE_TIME_ZONE',
+    `the time zone '${timeZone}' is an abbreviation, which this runtime reads as ${zone}: use an IANA name such as 'Europe/London'`,
+  )
 }
 
 export function isTimeZone(name: string): boolean {
