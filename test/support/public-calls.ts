@@ -3,10 +3,10 @@
  * release.
  */
 import type { Client, Coord, JobRun } from '../../lib/index.ts'
-import type { TaskRun } from '../../lib/recipes/index.ts'
+import type { TaskRun, WaitOptions } from '../../lib/recipes/index.ts'
 
 type Open<H> = (client: Client, coord: Coord<unknown>) => H | Promise<H>
-type Call<H> = (handle: H) => Promise<unknown>
+type Call<H> = (handle: H, options?: WaitOptions) => Promise<unknown>
 interface Row {
   readonly open: Open<unknown>
   readonly call: Call<unknown>
@@ -54,7 +54,7 @@ add('Client', (client) => client, {
   addAuth: (client) => client.addAuth('digest', 'ann:secret'),
   addWatch: (client) => client.addWatch('/a', 'persistent', nothing),
   awaitZxid: (client) => client.awaitZxid(2n ** 62n),
-  cache: (client) => client.cache('/a'),
+  cache: (client, options) => client.cache('/a', options),
   claim: (client) => client.claim('key'),
   create: (client) => client.create('/a'),
   createWithStat: (client) => client.createWithStat('/a'),
@@ -69,23 +69,23 @@ add('Client', (client) => client, {
   getEphemerals: (client) => client.getEphemerals(),
   getMode: (client) => client.getMode('/a'),
   getQuota: (client) => client.getQuota('/a'),
-  lock: (client) => client.lock('/a'),
-  lockAll: (client) => client.lockAll(['/a', '/b']),
+  lock: (client, options) => client.lock('/a', options),
+  lockAll: (client, options) => client.lockAll(['/a', '/b'], options),
   lockStatus: (client) => client.lockStatus('/a'),
   multi: (client) => client.multi([{ type: 'create', path: '/a' }]),
   multiRead: (client) => client.multiRead([{ type: 'getData', path: '/a' }]),
   openSession: (client) => client.openSession(),
   removeWatches: (client) => client.removeWatches('/a'),
   requestRelease: (client) => client.requestRelease('/a'),
-  runOnce: (client) => client.runOnce('key', nothing),
+  runOnce: (client, options) => client.runOnce('key', nothing, options),
   setAcl: (client) => client.setAcl('/a', [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]),
   setData: (client) => client.setData('/a', 1),
   setQuota: (client) => client.setQuota('/a', { hardCount: 1 }),
   sync: (client) => client.sync(),
-  treeCache: (client) => client.treeCache('/a'),
+  treeCache: (client, options) => client.treeCache('/a', options),
   tryLock: (client) => client.tryLock('/a'),
   whoAmI: (client) => client.whoAmI(),
-  withLock: (client) => client.withLock('/a', nothing),
+  withLock: (client, options) => client.withLock('/a', nothing, options),
 })
 add(
   'Client',
@@ -101,7 +101,7 @@ add('Client', (client) => running((callback) => client.singleton('one', callback
 })
 add('Coord', (_, coord) => coord, {
   canStop: (coord) => coord.canStop(),
-  ready: (coord) => coord.ready(),
+  ready: (coord, options) => coord.ready(options),
   reconfigure: (coord) => coord.reconfigure({ voters: 3 }),
   transferLeadership: (coord) => coord.transferLeadership('b'),
 })
@@ -112,7 +112,7 @@ add('Session', (client) => client.openSession({ timeoutMs: 600_000 }), {
 add('Transaction', (client) => client.transaction().create('/a'), { commit: (transaction) => transaction.commit() })
 add('Watch', (client) => client.watch('/a'), {
   close,
-  next: (watch) => watch.next(),
+  next: (watch, options) => watch.next(options),
   return: (watch) => watch.return(),
 })
 
@@ -120,7 +120,7 @@ add('Lock', (client) => client.lock('/a'), { release })
 add('Lock', (client) => client.semaphore('/a', 1).acquire(), { 'release, of a lease': release })
 add('MultiLock', (client) => client.lockAll(['/a', '/b']), { release })
 add('Semaphore', (client) => client.semaphore('/a', 1), {
-  acquire: (semaphore) => semaphore.acquire(),
+  acquire: (semaphore, options) => semaphore.acquire(options),
   resize: (semaphore) => semaphore.resize(2),
   tryAcquire: (semaphore) => semaphore.tryAcquire(),
 })
@@ -146,9 +146,9 @@ add('Schedule', (client) => running((callback) => client.schedule('busy', { ever
 add('Barrier', (client) => client.barrier('/a'), {
   remove: (barrier) => barrier.remove(),
   set: (barrier) => barrier.set(),
-  wait: (barrier) => barrier.wait(),
+  wait: (barrier, options) => barrier.wait(options),
 })
-add('DoubleBarrier', (client) => client.doubleBarrier('/a', 2), { enter: (barrier) => barrier.enter() })
+add('DoubleBarrier', (client) => client.doubleBarrier('/a', 2), { enter: (barrier, options) => barrier.enter(options) })
 add(
   'DoubleBarrier',
   async (client) => {
@@ -156,34 +156,37 @@ add(
     await barrier.enter()
     return barrier
   },
-  { close, leave: (barrier) => barrier.leave() },
+  { close, leave: (barrier, options) => barrier.leave(options) },
 )
 
 add('Services', (client) => client.services, {
-  register: (services) => services.register('api', instance),
-  watch: (services) => services.watch('api'),
+  register: (services, options) => services.register('api', instance, options),
+  watch: (services, options) => services.watch('api', options),
 })
 add('ServiceView', (client) => client.services.watch('api'), {
   close,
-  pick: (view) => view.pick(),
+  pick: (view, options) => view.pick(options),
   'pick, with timeoutMs': (view) => view.pick({ timeoutMs: 5000 }),
 })
 add('Registration', (client) => client.services.register('api', instance), {
   close,
-  drain: (registration) => registration.drain(),
+  drain: (registration, options) => registration.drain(options),
   'drain, with timeoutMs': (registration) => registration.drain({ timeoutMs: 5000 }),
   'drain, with graceMs': (registration) => registration.drain({ graceMs: 1000 }),
-  resume: (registration) => registration.resume(),
+  resume: (registration, options) => registration.resume(options),
   'resume, with timeoutMs': (registration) => registration.resume({ timeoutMs: 5000 }),
-  update: (registration) => registration.update({ weight: 2 }),
+  update: (registration, options) => registration.update({ weight: 2 }, options),
   'update, with timeoutMs': (registration) => registration.update({ weight: 2 }, { timeoutMs: 5000 }),
 })
-add('Group', (client) => client.group('/a'), { join: (group) => group.join(), watch: (group) => group.watch() })
+add('Group', (client) => client.group('/a'), {
+  join: (group, options) => group.join(undefined, options),
+  watch: (group, options) => group.watch(options),
+})
 add('GroupView', (client) => client.group('/a').watch(), { close })
 add('GroupMembership', (client) => client.group('/a').join(), {
   close,
   leave: (membership) => membership.leave(),
-  update: (membership) => membership.update(1),
+  update: (membership, options) => membership.update(1, options),
   'update, with timeoutMs': (membership) => membership.update(1, { timeoutMs: 5000 }),
 })
 
@@ -217,7 +220,7 @@ add('Names', (client) => client.names('/a'), {
   rebind: (names) => names.rebind('b', 'c'),
   resolve: (names) => names.resolve('b'),
   unbind: (names) => names.unbind('b'),
-  watch: (names) => names.watch('b'),
+  watch: (names, options) => names.watch('b', options),
 })
 add('WatchedName', (client) => client.names('/a').watch('b'), { close })
 add('Ids', (client) => client.names('/a').ids(), { next: (ids) => ids.next() })
@@ -233,7 +236,7 @@ add('RateLimit', (client) => client.rateLimit('a', { limit: 1, perMs: 3_600_000 
   giveBack: (limit) => limit.giveBack(),
   reset: (limit) => limit.reset(),
   status: (limit) => limit.status(),
-  take: (limit) => limit.take(),
+  take: (limit, options) => limit.take(undefined, options),
   tryTake: (limit) => limit.tryTake('b'),
   use: (limit) => limit.use('b'),
 })
@@ -242,14 +245,14 @@ add('RateLimitAnswer', (client) => client.rateLimit('a', { limit: 1, perMs: 3_60
 })
 add('Topic', (client) => client.topic('/a'), {
   publish: (topic) => topic.publish(1),
-  subscribe: (topic) => topic.subscribe(nothing),
+  subscribe: (topic, options) => topic.subscribe(nothing, options),
 })
 add('Subscription', (client) => client.topic('/a').subscribe(nothing), { close })
 
 add('Queue', (client) => client.queue('/a'), {
-  put: (queue) => queue.put(1),
+  put: (queue, options) => queue.put(1, options),
   size: (queue) => queue.size(),
-  take: (queue) => queue.take(),
+  take: (queue, options) => queue.take(options),
   tryTake: (queue) => queue.tryTake(),
 })
 add('Queue', async (client) => ({ queue: client.queue('/a'), id: await client.queue('/a').put(1) }), {
@@ -261,21 +264,21 @@ add(
     await client.queue('/a').put(1)
     return client.queue('/a').take()
   },
-  { done: (item) => item.done(), release },
+  { done: (item, options) => item.done(options), release },
 )
 add('SynchronousQueue', (client) => client.synchronousQueue('/a'), {
-  put: (queue) => queue.put(1),
-  take: (queue) => queue.take(),
+  put: (queue, options) => queue.put(1, options),
+  take: (queue, options) => queue.take(options),
 })
 add('Workers', (client) => client.workers('/a'), {
   partition: (workers) => workers.partition({ b: 1 }),
   status: (workers) => workers.status(),
   submit: (workers) => workers.submit(1),
-  work: (workers) => workers.work(nothing),
+  work: (workers, options) => workers.work(nothing, options),
 })
 add('SubmittedTask', (client) => client.workers('/a').submit(1), {
   cancel: (task) => task.cancel(),
-  finished: (task) => task.finished(),
+  finished: (task, options) => task.finished(options),
 })
 add('Worker', (client) => client.workers('/a').work(nothing), { close, drain: (worker) => worker.drain() })
 add('Worker', (client) => client.jobs('a').work(nothing), { 'close, of jobs': close })
@@ -289,11 +292,11 @@ add('Jobs', (client) => client.jobs('a'), {
   pause: (jobs) => jobs.pause(),
   resume: (jobs) => jobs.resume(),
   submit: (jobs) => jobs.submit(1),
-  work: (jobs) => jobs.work(nothing),
+  work: (jobs, options) => jobs.work(nothing, options),
 })
 add('Job', (client) => client.jobs('a').submit(1), {
   cancel: (job) => job.cancel(),
-  result: (job) => job.result(),
+  result: (job, options) => job.result(options),
   retry: (job) => job.retry(),
   send: (job) => job.send('event'),
   status: (job) => job.status(),

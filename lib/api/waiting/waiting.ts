@@ -36,14 +36,15 @@ export interface Deadline {
  */
 export async function withDeadline<T>(
   { clock, timeoutMs, signal, late }: Deadline,
-  run: (cut: AbortSignal) => Promise<T>,
+  run: (cut: AbortSignal, expire: () => void) => Promise<T>,
 ): Promise<T> {
   const cut = new AbortController()
-  const timer = clock.setTimer(timeoutMs, () => abortNow(cut))
+  const expire = (): void => abortNow(cut)
+  const timer = clock.setTimer(timeoutMs, expire)
   // `AbortSignal.any` would leak memory on every call if the caller's signal lives as long as the process.
   const release = follow(signal, cut)
   try {
-    return await run(cut.signal)
+    return await run(cut.signal, expire)
   } catch (error) {
     throwIfAborted(signal)
     throw cut.signal.aborted ? await late() : error

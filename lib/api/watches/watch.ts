@@ -3,11 +3,21 @@
 import { abortNow, whenAborted } from '../../base/aborts.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { Consistency, WatchEvent as NodeEvent, StreamEvent, StreamRequest } from '../../ports/session-link.ts'
 import { traced } from '../errors/traced.ts'
 import type { CallOptions } from '../options/call-options.ts'
+import { isObject } from '../options/checks.ts'
 import { abortError, withJson } from '../results.ts'
 import type { AnyValue } from '../values/values.ts'
+import {
+  checkWaitOptions,
+  type WaitOptions,
+  waitOptions,
+  waitWithin,
+  warnOfIgnoredOptions,
+} from '../waiting/wait-options.ts'
+import { untilAborted } from '../waiting/waiting.ts'
 
 /**
  * An event from `watch()`. With `includeData`, `created` and `changed` events have `data`, or `error` if the data
@@ -62,6 +72,7 @@ export interface StreamSession {
 
 /** @internal The session or client that a watch belongs to. */
 export interface WatchOwner {
+  readonly clock: Clock
   /** Returns the current session, or `undefined` once the owner is closed, which ends the iteration. */
   session(): StreamSession | undefined
   /** Whether a lost session is replaced automatically, so that the watch can resume on the new session. */
@@ -71,8 +82,8 @@ export interface WatchOwner {
 }
 
 /** @internal Creates a `WatchOwner` that does not replace a lost session, so its watches end when the session ends. */
-export function strictOwner(session: () => StreamSession | undefined): WatchOwner {
-  return { session, renews: false, own: () => () => {} }
+export function strictOwner(clock: Clock, session: () => StreamSession | undefined): WatchOwner {
+  return { clock, session, renews: false, own: () => () => {} }
 }
 
 /** @internal The constructor arguments of a `Watch`. */
@@ -111,6 +122,8 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
   readonly #ending = new AbortController()
   readonly #release: (() => void) | undefined
   #disown: (() => void) | undefined
+  /** Outlives a `next` that has timed out, so that the following call does not open a second stream. */
+  #fetching: Promise<void> | undefined
   #pendingNext: Promise<unknown> = Promise.resolve()
 
   /** @internal Applications create watches with `watch()`. */
@@ -136,14 +149,21 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
   }
 
   /**
-   * Waits for the next event.
+   * Waits for the next event. After a timeout or an abort, the watch stays open and has lost no event.
    * @throws {@link CoordError} `COORD_SESSION_EXPIRED` if the watch belongs to a `Session` that is lost. A client's
    * watch resumes on the next session instead.
    */
-  next(): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
-    const result = this.#pendingNext.then(() => this.#next())
-    this.#pendingNext = result.catch(() => undefined)
-    return result
+  async next(options: WaitOptions = {}): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
+    // The iterator protocol lets a caller pass any value.
+    const limits = isObject(options) && waitOptions.some((name) => name in options) ? options : {}
+    checkWaitOptions('next', limits)
+    const previous = this.#pendingNext
+    const result = waitWithin({ clock: this.#parts.owner.clock }, 'next', limits, async (signal) => {
+      await (signal === undefined ? previous : untilAborted(previous, signal))
+      return await this.#next(signal)
+    })
+    this.#pendingNext = result.catch(() => previous)
+    return await result
   }
 
   /** Closes the watch. `for await` calls this method when the loop exits early. */
@@ -153,7 +173,8 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
   }
 
   /** Ends the iteration, including a pending `next()`. Idempotent. */
-  async close(): Promise<void> {
+  async close(...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('watch.close', ignored)
     this.#end(undefined)
     await Promise.resolve()
   }
@@ -168,8 +189,13 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
     return this.close()
   }
 
-  async #next(): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
-    while (this.#buffer.length === 0 && !this.#isClosed) await this.#fetch()
+  async #next(signal: AbortSignal | undefined): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
+    while (this.#buffer.length === 0 && !this.#isClosed) {
+      this.#fetching ??= this.#fetch().finally(() => {
+        this.#fetching = undefined
+      })
+      await untilAborted(this.#fetching, signal)
+    }
     if (this.#failure !== undefined) {
       const failure = this.#failure
       this.#failure = undefined

@@ -4,6 +4,7 @@
  */
 
 import {
+  checkWaitOptions,
   deleteIfExists,
   type HandleOptions,
   hasCode,
@@ -12,6 +13,8 @@ import {
   type RecipeSession,
   retryAcrossSessions,
   signalOf,
+  type WaitOptions,
+  waitWithin,
   watchUntil,
 } from '../common/context.ts'
 import { createIn } from '../common/parents.ts'
@@ -64,10 +67,14 @@ export class Barrier {
 
   /**
    * Waits until the barrier is open, or has been opened since this call. The wait survives connection loss and session
-   * expiry; pass a signal to cancel it.
+   * expiry.
    */
-  async wait(options: HandleOptions = {}): Promise<void> {
-    const signal = signalOf('barrier.wait', options)
+  async wait(options: WaitOptions = {}): Promise<void> {
+    checkWaitOptions('barrier.wait', options)
+    return await waitWithin(this.#context, 'barrier.wait', options, (signal) => this.#wait(signal))
+  }
+
+  async #wait(signal: AbortSignal | undefined): Promise<void> {
     let first: bigint | undefined
     await watchUntil(
       this.#context,

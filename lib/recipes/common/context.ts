@@ -3,12 +3,13 @@
 import { textOfError, warnOf } from '../../api/events/emit.ts'
 import { yieldIfNeeded } from '../../api/events/slices.ts'
 import type { DeleteOptions, ReadOptions, WatchListener } from '../../api/options/call-options.ts'
-import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
+import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { abortError } from '../../api/results.ts'
 import type { Session } from '../../api/session.ts'
 import { toJsonText } from '../../api/values/json.ts'
 import { atMost } from '../../api/waiting/at-most.ts'
+import { noteBlocked, type WaitOptions } from '../../api/waiting/wait-options.ts'
 import { withDeadline } from '../../api/waiting/waiting.ts'
 import { onAbort, whenAborted } from '../../base/aborts.ts'
 import { valueOfText } from '../../base/bytes.ts'
@@ -16,7 +17,8 @@ import { CoordError, type ErrorCode, hasCode, ignoring } from '../../base/errors
 import type { WarningCode } from '../../base/warnings.ts'
 import { backOff, type Limiter, throwIfAborted } from './waiting.ts'
 
-export { consumerContextOf, hasCode, ignoring, type RecipeContext, type RecipeSession }
+export { checkWaitOptions, waitOptions, waitWithin, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
+export { consumerContextOf, hasCode, ignoring, type RecipeContext, type RecipeSession, type WaitOptions }
 
 export type Stat = NonNullable<Awaited<ReturnType<Session['exists']>>>
 
@@ -58,21 +60,6 @@ export const handleOptions: readonly string[] = namesOf<HandleOptions>({ signal:
 export function signalOf(call: string, options: HandleOptions): AbortSignal | undefined {
   checkOptions(call, options, handleOptions)
   return options.signal
-}
-
-/** Options of a call that waits through outages. */
-export interface WaitOptions extends HandleOptions {
-  /** How long to wait before rejecting with `COORD_TIMEOUT`, in milliseconds. By default there is no timeout. */
-  readonly timeoutMs?: number | undefined
-}
-
-/** The option names of {@link WaitOptions}, for `checkOptions`. */
-export const waitOptions: readonly string[] = namesOf<WaitOptions>({ signal: true, timeoutMs: true })
-
-/** Like `checkOptions`, for options that extend {@link WaitOptions}. */
-export function checkWaitOptions(call: string, options: WaitOptions, known: readonly string[] = waitOptions): void {
-  checkOptions(call, options, known)
-  requireMs('timeoutMs', options.timeoutMs, 0)
 }
 
 /** Calls `run` with a signal that also aborts after `timeoutMs`. `late` then creates the error. */
@@ -335,8 +322,12 @@ export async function watchUntil<T>(
   for (let failures = 0; ; ) {
     throwIfAborted(signal)
     let wake = (): void => {}
+    let isWoken = false
     const woken = new Promise<void>((resolve) => {
-      wake = resolve
+      wake = () => {
+        isWoken = true
+        resolve()
+      }
     })
     const stop = context.onState((next) => {
       if (next === 'lost' || next === 'closed') wake()
@@ -347,6 +338,7 @@ export async function watchUntil<T>(
       if (isClosed(context)) throw new CoordError('COORD_CLOSED')
       const found = await read(session, wake)
       if (found !== undefined) return found
+      if (!isWoken) noteBlocked(signal)
       await woken
       // One signal may abort thousands of waiters. Yield, so that their cleanup does not block the event loop.
       if (signal?.aborted === true) await yieldIfNeeded(context.clock)

@@ -1,5 +1,5 @@
 import { Emitter } from '../../api/events/emitter.ts'
-import type { RecipeContext } from './context.ts'
+import { type RecipeContext, type WaitOptions, waitWithin, warnOfIgnoredOptions } from './context.ts'
 
 /** @internal The data source of a view, usually a `Mirror`. */
 export interface ViewSource {
@@ -35,10 +35,10 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   }
 
   /** @internal Waits for a quorum, loads the initial state and resolves with this view. Closes the view on failure. */
-  async start(signal: AbortSignal | undefined): Promise<this> {
+  async start(call: string, options: WaitOptions): Promise<this> {
     this.#disown = this.context.own(this)
     try {
-      await this.begin(signal)
+      await waitWithin(this.context, call, options, (signal) => this.begin(signal))
       return this
     } catch (error) {
       void this.close()
@@ -47,7 +47,8 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   }
 
   /** Stops updating the view. Its last state remains readable. Idempotent. */
-  close(): Promise<void> {
+  close(...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('view.close', ignored)
     if (this.#closing === undefined) {
       this.#disown?.()
       this.#closing = Promise.resolve()

@@ -9,6 +9,8 @@
 
 /** A kind of waiter node: its name format, its data, and which predecessors block it. */
 export interface WaiterKind {
+  /** Set if the order only provides fairness, so that waiters may share a sequence number. */
+  readonly allowsTies?: boolean
   /**
    * The part of a waiter's node name between the unique prefix and the sequence number, such as `__lock__`. Waiters
    * with the same suffix share a cached list of predecessors, so they must use the same `waitsFor`.

@@ -14,7 +14,13 @@ import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/ch
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { withDeadline } from '../../api/waiting/waiting.ts'
 import { follow, whenAborted } from '../../base/aborts.ts'
-import { type HandleOptions, hasEnded, type RecipeContext, sessionEndedError } from '../common/context.ts'
+import {
+  type HandleOptions,
+  hasEnded,
+  type RecipeContext,
+  sessionEndedError,
+  warnOfIgnoredOptions,
+} from '../common/context.ts'
 import { absolutePath } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
@@ -163,10 +169,12 @@ export class MultiLock implements AsyncDisposable {
   readonly locks: readonly Lock[]
   /** Aborts when any of the locks is lost or released. */
   readonly signal: AbortSignal
+  readonly #locks: readonly Lock[]
 
   /** @internal */
   constructor(locks: readonly Lock[]) {
-    this.locks = locks
+    this.#locks = locks
+    this.locks = [...locks]
     const controller = new AbortController()
     for (const { signal } of locks) follow(signal, controller)
     this.signal = controller.signal
@@ -174,7 +182,7 @@ export class MultiLock implements AsyncDisposable {
 
   /** Whether all locks are still held. */
   get held(): boolean {
-    return this.locks.every(({ held }) => held)
+    return this.#locks.every(({ held }) => held)
   }
 
   /**
@@ -182,12 +190,13 @@ export class MultiLock implements AsyncDisposable {
    * @throws {@link CoordError} `COORD_LOCK_LOST` if any lock was lost or released.
    */
   assertHeld(): void {
-    for (const heldLock of this.locks) heldLock.assertHeld()
+    for (const heldLock of this.#locks) heldLock.assertHeld()
   }
 
   /** Releases all locks. Idempotent, and never rejects. */
-  async release(): Promise<void> {
-    await Promise.all(this.locks.map((heldLock) => heldLock.release()))
+  async release(...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('multiLock.release', ignored)
+    await Promise.all(this.#locks.map((heldLock) => heldLock.release()))
   }
 
   [Symbol.asyncDispose](): Promise<void> {

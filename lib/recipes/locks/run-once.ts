@@ -6,16 +6,18 @@
  * in a transaction that is fenced by the lock, so every later holder of the lock sees it.
  */
 
-import { checkOptions, namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
+import { namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import { throwAfterEffect } from '../../base/errors.ts'
 import {
+  checkWaitOptions,
   fromJson,
-  type HandleOptions,
   hasCode,
   type RecipeContext,
   readNode,
   retryThroughOutages,
+  type WaitOptions,
+  waitWithin,
   watchUntil,
 } from '../common/context.ts'
 import { ownedBy } from '../common/holder-data.ts'
@@ -25,8 +27,8 @@ import { type AnyRecipeTarget, contextOf, targetOf } from '../common/target.ts'
 import { type Lock, lostError } from './held.ts'
 import { withLock } from './lock.ts'
 
-/** Options of {@link runOnce}. */
-export interface RunOnceOptions extends HandleOptions {
+/** Options of {@link runOnce}. `timeoutMs` limits the wait for another caller's run, and not this caller's function. */
+export interface RunOnceOptions extends WaitOptions {
   /**
    * How long a successful run is remembered, in milliseconds. After that, the function can run again for the same key.
    * By default, a successful run is remembered indefinitely.
@@ -34,7 +36,7 @@ export interface RunOnceOptions extends HandleOptions {
   readonly keptMs?: number | undefined
 }
 
-const runOnceOptions = namesOf<RunOnceOptions & RecipeAcl>({ keptMs: true, signal: true, acl: true })
+const runOnceOptions = namesOf<RunOnceOptions & RecipeAcl>({ keptMs: true, timeoutMs: true, signal: true, acl: true })
 
 /**
  * Runs `run` unless it has already succeeded for `key` in any process. Concurrent callers wait for the running call. If
@@ -51,23 +53,30 @@ export async function runOnce(
   const parent = `/once/${encodedName('the key of runOnce', key)}`
   if (typeof run !== 'function')
     throw new TypeError(`runOnce(key, fn) expects a function as its second argument, not ${textOf(run)}`)
-  checkOptions('runOnce', options, runOnceOptions)
-  const { keptMs, signal } = options
+  checkWaitOptions('runOnce', options, runOnceOptions)
+  const { keptMs, timeoutMs, signal } = options
   requireKeptMs('keptMs', keptMs)
   const done = absolutePath(context, `${parent}/done`)
+  const since = context.clock.now()
+  const remaining = (): WaitOptions => ({
+    signal,
+    timeoutMs: timeoutMs && Math.max(1, Math.ceil(since + timeoutMs - context.clock.now())),
+  })
+  const isDone = async (): Promise<boolean> =>
+    (await waitWithin(context, 'runOnce', remaining(), (signal) => doneBy(context, done, signal))) !== undefined
   // Fast path. A stale read is harmless, because the check is repeated under the lock.
-  if ((await doneBy(context, done, signal)) !== undefined) return false
+  if (await isDone()) return false
   const runHere = async (lock: Lock): Promise<boolean> => {
     // Check again under the lock. This read cannot be stale: the local replica has applied the previous holder's
     // release, and therefore all of that holder's earlier writes.
-    if ((await doneBy(context, done, signal)) !== undefined) return false
+    if (await isDone()) return false
     await run(lock)
     // If the lock was lost, `run` may have returned early and another process may be running it, so do not record
     // success.
     if (!lock.held) throwAfterEffect(lostError(lock.path))
     return noteDone(context, done, lock, keptMs).catch(throwAfterEffect)
   }
-  return withLock(targetOf(context), `${parent}/lock`, runHere, { signal })
+  return withLock(targetOf(context), `${parent}/lock`, runHere, remaining())
 }
 
 /**

@@ -1,5 +1,13 @@
 /** Parsing and ordering of the sequence numbers in the names of sequential nodes. */
+import { CoordError, type ErrorCode } from '../../base/errors.ts'
+
 const sequenceDigitsMin = 10
+
+export const sequenceEndError = (parent: string, code: ErrorCode = 'COORD_BAD_ARGUMENTS'): CoordError =>
+  new CoordError(
+    code,
+    `ZooKeeper has no sequence numbers left below ${parent}: delete this node once it has no children`,
+  )
 
 /** Returns the sequence number at the end of a node name, or undefined if it has none. */
 export function sequenceOf(name: string): string | undefined {

@@ -24,9 +24,10 @@ import { ownedBy } from '../common/holder-data.ts'
 import { childCount, createIn, ensureParent } from '../common/parents.ts'
 import { below, nameOf } from '../common/paths.ts'
 import { Shared } from '../common/shared.ts'
-import { backOff, throwIfAborted } from '../common/waiting.ts'
+import { backOff, throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { trackCleanup } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
+import { sequenceEndError } from './sequences.ts'
 import { type WaiterId, WaitQueueOrder } from './wait-queue-order.ts'
 
 /** A contender's node in a wait queue. It exists until `leave` is called or its session ends. */
@@ -127,7 +128,7 @@ export async function takeOrWait<T>(
     })
   let taken: T | 'lost' | undefined = takeAtOnce && (await tryImmediately())
   for (let polls = 0; taken === undefined || taken === 'lost'; ) {
-    const waiter = await enqueue(context, queuePath, signal).catch((error: unknown) => {
+    const waiter = await enqueue(context, queuePath, signal, { ...plain, allowsTies: true }).catch((error: unknown) => {
       if (!freesSpace || !hasCode(error, 'COORD_QUOTA_EXCEEDED')) throw error
     })
     if (waiter === undefined) {
@@ -222,7 +223,8 @@ async function appendWaiter(
   throwIfAborted(signal)
   // The listing must follow the create, so wait here and not only in `createWaiter`.
   if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
-  const created = createWaiter(context, session, queuePath, data, signal, suffix)
+  const create = kind.allowsTies === true ? createSequential : createWaiter
+  const created = create(context, session, queuePath, data, signal, suffix)
   const startOrder = (): WaitQueueOrder => {
     const order = new WaitQueueOrder(session, queuePath, waitsFor)
     order.listAhead()
@@ -231,22 +233,37 @@ async function appendWaiter(
   return await orders.use(session, keyOf(queuePath, kind), startOrder, async (order) => ({ ...(await created), order }))
 }
 
+/**
+ * Creates a node whose sequence number is higher than those of all earlier nodes. ZooKeeper's counter stops at 2³¹ − 1,
+ * or turns negative. An embedded-coord ensemble counts on, so its second attempt succeeds.
+ */
+export async function createWaiter(...args: Parameters<typeof createSequential>): Promise<WaiterNode> {
+  const [, , queuePath, , signal] = args
+  for (let attempt = 1; attempt <= 2; attempt += 1) {
+    const waiter = await createSequential(...args)
+    if (waiter.sequence >= 0 && waiter.sequence !== 2 ** 31 - 1) return waiter
+    await untilAborted(waiter.leave(), signal)
+  }
+  throw sequenceEndError(queuePath)
+}
+
 /** Creates an ephemeral sequential node with a unique prefix. On failure, removes any node that was created. */
-export async function createWaiter(
+export async function createSequential(
   context: RecipeContext,
   session: RecipeSession,
   queuePath: string,
   data: Uint8Array | undefined,
   signal: AbortSignal | undefined,
   suffix: string = plain.suffix,
-): Promise<WaiterNode> {
+): Promise<WaiterNode & { readonly sequence: number }> {
   throwIfAborted(signal)
   if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
   const id = context.uniqueName()
   try {
     const options = { mode: 'ephemeral-sequential', signal } as const
     const { path, stat } = await createIn(context, session, queuePath, id + suffix, data, options)
-    return { session, path, token: stat.czxid, leave: () => deleteOwn(context, session, path) }
+    const sequence = Number(nameOf(path).slice(id.length + suffix.length))
+    return { session, path, sequence, token: stat.czxid, leave: () => deleteOwn(context, session, path) }
   } catch (error) {
     // Delete the waiter node in case it was created despite the error, or the request is still in flight. An orphaned
     // node would block all later waiters indefinitely.

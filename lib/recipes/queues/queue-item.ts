@@ -1,17 +1,17 @@
 /** The handle that a consumer uses to complete or release a queue item that it has taken. */
 
 import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
-import { checkOptions } from '../../api/options/checks.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
+  checkWaitOptions,
   consumerContextOf,
-  type HandleOptions,
-  handleOptions,
   isClosed,
   isConflict,
   type RecipeContext,
   type RecipeSession,
   retryThroughOutages,
+  type WaitOptions,
+  waitWithin,
 } from '../common/context.ts'
 import { below, parentOf } from '../common/paths.ts'
 import { watchConsumer } from '../common/stall-warnings.ts'
@@ -92,23 +92,24 @@ export class QueueItem<V> extends Lock {
 
   /**
    * Acknowledges the item and removes it from the queue. If the signal is already aborted, the item is not removed.
-   * Aborting later only stops the wait, and the removal continues.
+   * A timeout or a later abort only stops the wait, and the removal continues.
    * @throws {@link CoordError} `COORD_LOCK_LOST` if this process has lost the item, which is then redelivered.
    * @throws {@link CoordError} `COORD_CONNECTION_LOSS` if the session ended before the reply arrived. The item was
    * either removed or will be redelivered.
    */
-  async done(options?: HandleOptions): Promise<void> {
-    checkOptions('done', options, handleOptions)
+  async done(options?: WaitOptions): Promise<void> {
+    if (options !== undefined) checkWaitOptions('done', options)
     throwIfAborted(options?.signal)
     this.setInUse(false)
     if (this.isReleased) throw lostError(this.path)
     this.#finished ??= this.#finish()
-    await untilAborted(this.#finished, options?.signal)
+    const finished = this.#finished
+    await waitWithin(this.#context, 'done', options ?? {}, (signal) => untilAborted(finished, signal))
   }
 
   /** Returns the item to the queue for redelivery. Does nothing after `done`. Idempotent. */
-  override release(): Promise<void> {
-    return super.release()
+  override release(...ignored: []): Promise<void> {
+    return super.release(...ignored)
   }
 
   /** @internal */

@@ -28,8 +28,9 @@ export function itemPrefix(rank: string, delayedId?: string): string {
 }
 
 const delayedName = /^(\d{15})~(i|\d{9})~[\da-f]{32}$/
-const dueName = /^(?:d|\d{9}-)-(\d{15}~(?:i|\d{9})~[\da-f]{32})-\d{10,}$/
-const putName = /^(?:i|\d{9})-\d{10,}$/
+// At the end of its counter, ZooKeeper gives negative numbers to concurrent items.
+const dueName = /^(?:d|\d{9}-)-(\d{15}~(?:i|\d{9})~[\da-f]{32})--?\d{10,}$/
+const putName = /^(?:i|\d{9})--?\d{10,}$/
 
 /** Whether a child of `items` or `taken` is a queue item. Any other child belongs to the application. */
 export const isItem = (name: string): boolean => putName.test(name) || dueName.test(name)

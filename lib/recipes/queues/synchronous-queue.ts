@@ -8,27 +8,39 @@
  *
  * An offer that disappears without a receipt was deleted externally, and the producer offers the value again.
  */
+
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
+  checkWaitOptions,
   consumerContextOf,
   deleteOwn,
-  type HandleOptions,
+  ignoring,
   isOutage,
   type RecipeContext,
   type RecipeSession,
   readNode,
   retryAcrossSessions,
-  signalOf,
+  untilResumed,
+  type WaitOptions,
+  waitWithin,
   watchUntil,
+  withinTimeout,
 } from '../common/context.ts'
 import { listChildren } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
+import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { inSequence } from '../locks/sequences.ts'
-import { claimOnce, createWaiter, takeOrWait, type WaiterNode } from '../locks/wait-queue.ts'
+import { claimOnce, createSequential, takeOrWait, type WaiterNode } from '../locks/wait-queue.ts'
 import { withFront } from './queue-front.ts'
 
-type Taken<V> = { readonly value: V } | { readonly error: CoordError }
+type Taken<V> = { readonly value: V } | { readonly error: unknown; readonly isConsumed?: true }
+
+/** A timeout must mean that no value has changed hands, so it aborts `wait`, but lets a `write` in flight settle. */
+type Signals = Readonly<Record<'wait' | 'write', AbortSignal | undefined>>
+
+/** How long a `put` may take after its timeout to withdraw its offer. */
+const settleMs = 1000
 
 /** An unbuffered queue that hands each value directly from a waiting producer to one consumer. */
 export class SynchronousQueue<V> {
@@ -55,28 +67,59 @@ export class SynchronousQueue<V> {
    * Offers a value and waits until a consumer has taken it. If the call is aborted or rejects with
    * `COORD_CONNECTION_LOSS`, a consumer may have taken the value. After any other error, the value was not delivered.
    */
-  async put(value: V, options: HandleOptions = {}): Promise<void> {
-    const signal = signalOf('put', options)
+  async put(value: V, options: WaitOptions = {}): Promise<void> {
+    checkWaitOptions('put', options)
     const data = encodeValue(this.#context.codec, value)
-    while (!(await this.#offerOnce(data, signal)));
+    const offer = async (signals: Signals): Promise<Taken<undefined>> => {
+      try {
+        while (!(await this.#offerOnce(data, signals)));
+        return { value: undefined }
+      } catch (error) {
+        if (error instanceof CoordError) return { error }
+        throw error
+      }
+    }
+    const { timeoutMs, signal } = options
+    const late = (): CoordError =>
+      new CoordError('COORD_CONNECTION_LOSS', 'put() timed out, and cannot confirm whether a consumer took the value')
+    const limit = { signal, timeoutMs: timeoutMs === undefined ? undefined : timeoutMs + settleMs }
+    await withinTimeout(this.#context, limit, late, (write) =>
+      this.#handOver('put', { timeoutMs, signal: write }, offer),
+    )
+  }
+
+  /** Applies `timeoutMs`. An error that `run` returns, unlike one that it throws, takes precedence over the timeout. */
+  async #handOver<T>(call: string, options: WaitOptions, run: (signals: Signals) => Promise<Taken<T>>): Promise<T> {
+    const taken = await waitWithin(this.#context, call, options, (wait) => run({ wait, write: options.signal }))
+    if ('isConsumed' in taken) throwAfterEffect(taken.error)
+    if ('error' in taken) throw taken.error
+    return taken.value
   }
 
   /**
    * Creates an ephemeral node with the value (an offer) and waits until that node is deleted. Resolves with whether a
    * consumer took the value.
    */
-  async #offerOnce(data: Uint8Array | undefined, signal: AbortSignal | undefined): Promise<boolean> {
-    const offer = (session: RecipeSession) => createWaiter(this.#context, session, this.#offers, data, signal)
+  async #offerOnce(data: Uint8Array | undefined, { wait, write: signal }: Signals): Promise<boolean> {
+    const offer = async (session: RecipeSession): Promise<WaiterNode> => {
+      throwIfAborted(wait)
+      if (session.state === 'suspended') await untilResumed(this.#context, session, this.#offers, wait)
+      return await createSequential(this.#context, session, this.#offers, data, signal)
+    }
     const { session, path, leave } = await retryAcrossSessions(this.#context, offer)
     try {
       const end = await watchUntil(
         this.#context,
         async (current, watch) => {
           if (current !== session) return 'lost'
-          return (await session.exists(path, { watch, signal })) === undefined ? 'gone' : undefined
+          return (await session.exists(path, { watch, signal: wait })) === undefined ? 'gone' : undefined
         },
-        signal,
-      )
+        wait,
+      ).catch(async (error: unknown) => {
+        if (wait?.aborted !== true || signal?.aborted === true) throw error
+        // After the offer is withdrawn, its receipt shows whether a consumer was faster.
+        await session.delete(path, { signal }).catch(ignoring('COORD_NO_NODE'))
+      })
       // The producer cannot determine whether a consumer took the offer before the session ended.
       if (end === 'lost')
         throw new CoordError('COORD_CONNECTION_LOSS', 'the session ended while put() was waiting for a consumer')
@@ -99,39 +142,35 @@ export class SynchronousQueue<V> {
    * @throws {@link CoordError} `COORD_CONNECTION_LOSS` if the reply was lost. A value may then have been consumed
    * without being delivered.
    */
-  async take(options: HandleOptions = {}): Promise<V> {
-    const signal = signalOf('take', options)
-    const taken = await takeOrWait(this.#taker, this.#waitQueue, signal, {
-      freesSpace: true,
-      takeAtOnce: async (session, waiting) => (waiting > 0 ? undefined : this.#takeFree(session, signal)),
-      takeFirst: (waiter, watch) => this.#takeFirst(waiter, watch, signal),
-    })
-    if ('error' in taken) throw taken.error
-    return taken.value
+  async take(options: WaitOptions = {}): Promise<V> {
+    checkWaitOptions('take', options)
+    return await this.#handOver('take', options, (signals) =>
+      takeOrWait(this.#taker, this.#waitQueue, signals.wait, {
+        freesSpace: true,
+        takeAtOnce: async (session, waiting) => (waiting > 0 ? undefined : this.#takeFree(session, signals)),
+        takeFirst: (waiter, watch) => this.#takeFirst(waiter, watch, signals),
+      }),
+    )
   }
 
   /** Tries to take an offered value without waiting. Concurrent calls share one listing of the offers. */
-  #takeFree(session: RecipeSession, signal: AbortSignal | undefined): Promise<Taken<V> | undefined> {
+  #takeFree(session: RecipeSession, signals: Signals): Promise<Taken<V> | undefined> {
     return withFront(session, this.#offers, (front) => {
       const list = async () => ({ names: await this.#list(session), hasMore: false })
       const claim = async (name: string) => {
-        const taken = (await this.#takeOffer(session, name, undefined, signal)) as Taken<V> | undefined
+        const taken = (await this.#takeOffer(session, name, undefined, signals)) as Taken<V> | undefined
         // The outcome is unknown, so the value may still be available. Drop the cached names, so that newer values do
         // not overtake it.
         if (taken !== undefined && 'error' in taken) front.clear()
         return taken
       }
-      return front.take(list, claim, signal)
+      return front.take(list, claim, signals.wait)
     })
   }
 
-  async #takeFirst(
-    waiter: WaiterNode,
-    watch: () => void,
-    signal: AbortSignal | undefined,
-  ): Promise<Taken<V> | 'lost' | undefined> {
-    for (const name of await this.#list(waiter.session, watch)) {
-      const taken = await this.#takeOffer(waiter.session, name, waiter, signal)
+  async #takeFirst(waiter: WaiterNode, watch: () => void, signals: Signals): Promise<Taken<V> | 'lost' | undefined> {
+    for (const name of await untilAborted(this.#list(waiter.session, watch), signals.wait)) {
+      const taken = await this.#takeOffer(waiter.session, name, waiter, signals)
       if (taken !== undefined && taken !== 'lost' && 'error' in taken) void waiter.leave()
       if (taken !== undefined) return taken
     }
@@ -148,10 +187,10 @@ export class SynchronousQueue<V> {
     session: RecipeSession,
     name: string,
     waiter: WaiterNode | undefined,
-    signal: AbortSignal | undefined,
+    { wait, write: signal }: Signals,
   ): Promise<Taken<V> | 'lost' | undefined> {
     const path = below(this.#offers, name)
-    const found = await readNode(session, path, { signal })
+    const found = await readNode(session, path, { signal: wait })
     if (found === undefined) return undefined
     const { data, stat } = found
     try {
@@ -170,7 +209,7 @@ export class SynchronousQueue<V> {
     try {
       return { value: decodeValue(this.#context.codec, data, path) as V }
     } catch (error) {
-      throwAfterEffect(error)
+      return { error, isConsumed: true }
     }
   }
 }

@@ -2,15 +2,21 @@
  * The rate limit recipe: a number of permits per key and period, shared by all processes. The state machine grants or
  * denies each call (limit-calls.ts).
  */
+
 import { checkOptions, isObject, namesOf, requireCount, roundMs, textOf } from '../../api/options/checks.ts'
 import { canDecide } from '../../api/recipe-context.ts'
+import { isImmediate, noteBlocked } from '../../api/waiting/wait-options.ts'
 import {
+  checkWaitOptions,
   type HandleOptions,
   handleOptions,
   ignoring,
   isOutage,
   type RecipeContext,
   untilFeatureLevelKnown,
+  type WaitOptions,
+  waitWithin,
+  warnOfIgnoredOptions,
 } from '../common/context.ts'
 import { absolutePath, below, encodedName, nodeName } from '../common/paths.ts'
 import { throwIfAborted, untilAborted } from '../common/waiting.ts'
@@ -190,16 +196,21 @@ export class RateLimit {
   }
 
   /** Waits until a permit is available for a key, and takes it. Calls without a key share a default key. */
-  async take(key = 'all', options: HandleOptions = {}): Promise<void> {
-    checkOptions('take', options, handleOptions)
+  async take(key = 'all', options: WaitOptions = {}): Promise<void> {
+    checkWaitOptions('take', options)
+    await waitWithin(this.#context, 'take', options, (signal) => this.#take(key, signal))
+  }
+
+  async #take(key: string, signal: AbortSignal | undefined): Promise<void> {
     const name = encodedName('the rate limit key', key)
-    const { signal } = options
+    if (isImmediate(signal) && this.#context.state === 'connected' && (await this.tryTake(key, { signal }))) return
+    noteBlocked(signal)
     throwIfAborted(signal)
     // Wait indefinitely for the ensemble's feature level (protocol version), which selects the server-side or
     // client-side limiter. Unlike the other methods, `take` does not fail during an outage.
     while (this.#context.session.level === undefined)
       await untilFeatureLevelKnown(this.#context, signal).catch(ignoring('COORD_NO_QUORUM'))
-    if (!this.#decides) return this.#fallback().take(key, options)
+    if (!this.#decides) return this.#fallback().take(key, { signal })
     const grant = await untilAborted(this.#callsOf(this.#kind).take(name, signal), signal)
     this.#keep(name, grant)
   }
@@ -209,7 +220,8 @@ export class RateLimit {
    * that has not been refunded yet. If there is no such call, one arbitrary permit is refunded. To refund a specific
    * call, use `giveBack()` on the result of `use`.
    */
-  async giveBack(key = 'all'): Promise<void> {
+  async giveBack(key = 'all', ...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('rateLimit.giveBack', ignored)
     const name = encodedName('the rate limit key', key)
     requireQuorum(this.#context)
     if (!this.#decides) return this.#fallback().giveBack(key)
@@ -221,7 +233,8 @@ export class RateLimit {
   }
 
   /** Resets a key to its full allowance. */
-  async reset(key = 'all'): Promise<void> {
+  async reset(key = 'all', ...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('rateLimit.reset', ignored)
     const name = encodedName('the rate limit key', key)
     requireQuorum(this.#context)
     if (!this.#decides) return this.#fallback().reset(key)
@@ -233,7 +246,8 @@ export class RateLimit {
    * Returns the status of a key without taking a permit, for example for response headers. The result of `use` already
    * includes this information.
    */
-  async status(key = 'all'): Promise<RateLimitStatus> {
+  async status(key = 'all', ...ignored: []): Promise<RateLimitStatus> {
+    warnOfIgnoredOptions('rateLimit.status', ignored)
     const name = encodedName('the rate limit key', key)
     requireQuorum(this.#context)
     if (!this.#decides) {

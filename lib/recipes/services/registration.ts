@@ -1,7 +1,13 @@
 /** The provider side of the service registry: the handle of one registered instance. */
 import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
 import { sleep } from '../../base/sleep.ts'
-import { checkWaitOptions, isOutage, type RecipeContext, type WaitOptions } from '../common/context.ts'
+import {
+  checkWaitOptions,
+  isOutage,
+  type RecipeContext,
+  type WaitOptions,
+  warnOfIgnoredOptions,
+} from '../common/context.ts'
 import { type ProcessRecord, processOf } from '../common/holder-data.ts'
 import { below } from '../common/paths.ts'
 import { PersistentEphemeral } from '../common/persistent-ephemeral.ts'
@@ -108,7 +114,8 @@ export class Registration implements AsyncDisposable {
   }
 
   /** Deregisters the instance. Without a quorum, resolves within `requestTimeoutMs`. Idempotent. */
-  close(): Promise<void> {
+  close(...ignored: []): Promise<void> {
+    warnOfIgnoredOptions('registration.close', ignored)
     return this.#presence.close()
   }
 

@@ -4,7 +4,7 @@
  * a local copy, without a round trip.
  */
 import { checkOptions } from '../../api/options/checks.ts'
-import { type HandleOptions, handleOptions, startLongLived } from '../common/context.ts'
+import { checkWaitOptions, startLongLived, type WaitOptions, waitWithin } from '../common/context.ts'
 import { absolutePath, nodeName } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
@@ -28,7 +28,7 @@ export interface Services {
    * Registers an instance until the returned registration is closed. Resolves once the instance is
    * committed. Views in other processes list it moments later.
    */
-  register(name: string, description: ServiceDescription | ServiceUrl, options?: HandleOptions): Promise<Registration>
+  register(name: string, description: ServiceDescription | ServiceUrl, options?: WaitOptions): Promise<Registration>
   /** Opens a live view of a service's instances, which provides client-side load balancing. */
   watch(name: string, options?: WatchServiceOptions): Promise<ServiceView>
 }
@@ -44,14 +44,14 @@ export function services(target: AnyRecipeTarget): Services {
         const description = withAddress(instance)
         checkDescription(description)
         checkOptions('an instance', description, descriptionParts)
-        checkOptions('services.register', options, handleOptions)
+        checkWaitOptions('services.register', options)
         const registration = new Registration(context, path, description)
-        await registration.start(options.signal)
+        await waitWithin(context, 'services.register', options, (signal) => registration.start(signal))
         return registration
       }),
     async watch(name, options = {}) {
-      checkOptions('services.watch', options, watchOptions)
-      return await new ServiceView(context, pathOf(name), options).start(options.signal)
+      checkWaitOptions('services.watch', options, watchOptions)
+      return await new ServiceView(context, pathOf(name), options).start('services.watch', options)
     },
   }
 }

@@ -43,6 +43,8 @@ export interface ServerOptions {
   readonly reapIntervalMs?: number
   /** The longest session timeout that servers grant, 10 s by default. Their quorum survives stalls of half this time. */
   readonly sessionTimeoutMaxMs?: number
+  /** The initial data, in ZooKeeper's snapshot format. */
+  readonly snapshot?: Uint8Array
 }
 
 export async function startZooKeeper(options: ServerOptions = {}): Promise<ZooKeeperServer> {
@@ -78,10 +80,11 @@ function run(
   index: number,
   ports: readonly number[],
   size: number,
-  { reapIntervalMs = 3_600_000, sessionTimeoutMaxMs = 10_000 }: ServerOptions,
+  { reapIntervalMs = 3_600_000, sessionTimeoutMaxMs = 10_000, snapshot }: ServerOptions,
 ): ChildProcess {
   const home = join(folder, String(index + 1))
-  mkdirSync(join(home, 'data'), { recursive: true })
+  mkdirSync(join(home, 'data', 'version-2'), { recursive: true })
+  if (snapshot !== undefined) writeFileSync(join(home, 'data', 'version-2', 'snapshot.1'), snapshot)
   const peers = Array.from({ length: size }, (_, peer) => {
     const [, quorum, election] = ports.slice(peer * 3)
     return `server.${peer + 1}=127.0.0.1:${quorum}:${election}:participant;127.0.0.1:${ports[peer * 3]}`

@@ -2,9 +2,11 @@
  * Calls every asynchronous method of the public API without a quorum. It must settle within the request timeout, unless
  * the manual lists it as a call that waits. Every new method needs a row in public-calls.ts.
  */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { setWarningHandler } from '../../../lib/index.ts'
+import type { WaitOptions } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { rows } from '../../support/public-calls.ts'
 
@@ -21,26 +23,36 @@ const waiting = `
   .trim()
   .split(/\s+/)
 
+/** Durable steps have their own limits, and the `timeoutMs` of `work` applies to each run. */
+const takesLimit = (name: string, limit: keyof WaitOptions): boolean =>
+  [...waiting, 'SynchronousQueue.put'].includes(name) &&
+  !name.startsWith('JobRun.') &&
+  (limit === 'signal' || !name.endsWith('.work'))
+
 const isShutdown = (name: string): boolean => /\.(?:close|release|resign|return)\b|Membership\.leave|graceMs/.test(name)
 
 /** Makes every call `afterMs` into an outage. Returns how and when each has settled, or undefined if it has not. */
-async function outcomesOf(sessionTimeoutMs: number, afterMs: number) {
+async function outcomesOf(sessionTimeoutMs: number, afterMs: number, limit?: keyof WaitOptions) {
   await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json', sessionTimeoutMs })
   const [a, b, c] = ensemble.coords
-  const opening = Array.from(rows, async ([name, { open, call }]) => {
+  const chosen = [...rows].filter(([name]) => limit === undefined || takesLimit(name, limit))
+  const opening = chosen.map(async ([name, { open, call }]) => {
     const handle = await open(a.namespace(`/${name}`), a)
-    return { name, start: () => call(handle) }
+    return { name, start: (options?: WaitOptions) => call(handle, options) }
   })
   const calls = await ensemble.until(Promise.all(opening))
   await ensemble.advance(500)
   ensemble.partition([a], [b, c])
   await ensemble.advance(afterMs)
   const began = ensemble.now
+  const controller = new AbortController()
+  void ensemble.sleep(2000).then(() => controller.abort())
+  const limits = { timeoutMs: 2000, signal: controller.signal }
   const outcomes = new Map<string, { ms: number; error: Error | undefined } | undefined>()
   for (const { name, start } of calls) {
     outcomes.set(name, undefined)
     const settle = (error: Error | undefined) => outcomes.set(name, { ms: ensemble.now - began, error })
-    start().then(() => settle(undefined), settle)
+    start(limit && { [limit]: limits[limit] }).then(() => settle(undefined), settle)
   }
   await ensemble.advance(25_000)
   const settled = [...outcomes]
@@ -71,6 +83,39 @@ describe('a public method without a quorum @slow', () => {
         })
         assert.deepEqual(problems, [])
       })
+
+  for (const [limit, code] of [
+    ['timeoutMs', 'COORD_TIMEOUT'],
+    ['signal', 'ABORT_ERR'],
+  ] as const)
+    it(`rejects with ${code} when its ${limit} ends the wait`, async () => {
+      const outcomes = await outcomesOf(600_000, 15_000, limit)
+      assert.deepEqual(
+        outcomes.map(
+          ([name, outcome]) => `${name} ${Object(outcome?.error).code} ${Math.round((outcome?.ms ?? 0) / 100)}`,
+        ),
+        outcomes.map(([name]) => `${name} ${code} 20`),
+      )
+    })
+
+  it('keeps to its timeoutMs before the outage is known, apart from a second to describe the outcome', async () => {
+    const outcomes = await outcomesOf(600_000, 0, 'timeoutMs')
+    assert.deepEqual(
+      outcomes.filter(([, outcome]) => outcome === undefined || outcome.ms > 3100),
+      [],
+    )
+  })
+
+  it('belongs to an object that works in a reactive Proxy', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const opening = Array.from(rows, async ([name, { open }]) => await open(coord.namespace(`/${name}`), coord))
+    // Vue wraps what has the tag `Object`. Only instances of classes have private fields.
+    const wrapped = (await ensemble.until(Promise.all(opening)))
+      .filter((handle) => Object.prototype.toString.call(handle) === '[object Object]')
+      .map((handle) => (handle as object).constructor.name)
+    assert.deepEqual([...new Set(wrapped)], ['Object'])
+  })
 
   it('is listed in the manual if it waits', () => {
     const manual = readFileSync('docs/guides/recipes.md', 'utf8')
