@@ -4,11 +4,11 @@
  */
 import { randomBytes } from 'node:crypto'
 import { createReadStream, createWriteStream, rmSync } from 'node:fs'
-import { type FileHandle, lstat, open, readlink, realpath, rm } from 'node:fs/promises'
+import { type FileHandle, lstat, open, readlink, realpath } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { removeFile, renameFile } from './busy-files.ts'
-import { scratchDirectory } from './scratch-directory.ts'
+import { removeScratchDirectory, scratchDirectory } from './scratch-directory.ts'
 import { syncDirectory } from './sync-directory.ts'
 import { isAbsent } from './system-errors.ts'
 
@@ -63,7 +63,7 @@ export async function withTemporaryFile<T>(use: (path: string) => Promise<T>): P
   try {
     return await use(join(directory, 'output'))
   } finally {
-    await rm(directory, { recursive: true, force: true }).finally(cancelRemoval)
+    await removeScratchDirectory(directory).finally(cancelRemoval)
   }
 }
 
@@ -100,7 +100,8 @@ async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal |
     await handle.close()
     signal?.throwIfAborted()
     await renameFile(temporary, file)
-    await syncDirectory(dirname(file))
+    // The permission model of Node.js disables `fsync` on a descriptor, but not on a `FileHandle`.
+    await syncDirectory(dirname(file), open)
     return result
   } catch (error) {
     await handle.close().catch(() => {})

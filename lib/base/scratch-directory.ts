@@ -2,10 +2,11 @@
  * Creates a temporary directory. Several locations are tried, because a container's file system may be mostly
  * read-only.
  */
-import { mkdtemp } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CoordError } from './errors.ts'
+import { CoordError, messageOf } from './errors.ts'
+import { emitWarning } from './warnings.ts'
 
 /** The locations to try, in order. `/dev/shm` comes last because it uses memory and is small in containers. */
 const defaultDirectories = (): readonly string[] => [tmpdir(), '/var/tmp', process.cwd(), '/dev/shm']
@@ -26,4 +27,17 @@ export async function scratchDirectory(candidates: readonly string[] = defaultDi
   const where = candidates.join(', ')
   const reason = `cannot create a temporary file in any of ${where}: set TMPDIR to a writable directory`
   throw new CoordError('COORD_SNAPSHOT_FAILED', reason, { cause: last })
+}
+
+/** Never rejects, because a leftover directory must neither hide the outcome of its work nor end the application. */
+export async function removeScratchDirectory(path: string): Promise<void> {
+  try {
+    await rm(path, { recursive: true, force: true })
+  } catch (error) {
+    emitWarning(
+      'COORD_WARN_STORE',
+      `cannot remove the temporary directory ${path}: ${messageOf(error)}`,
+      'Delete it, because it may contain a copy of the data.',
+    )
+  }
 }

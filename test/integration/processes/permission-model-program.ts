@@ -10,6 +10,7 @@ try {
     ...(mode === 'share' && { share: value }),
     ...(mode === 'storage' && { storage: new FileStorage(value) }),
   })
+  if (mode === 'export') await coord.exportSnapshot(value)
   await coord.withLock('/lock', () => process.stdout.write('locked'))
 } catch (error) {
   process.stdout.write(messageOf(error))

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { realpathSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { verifySnapshot } from '../../../lib/index.ts'
 import { Bundle } from '../../support/bundle.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
@@ -44,6 +45,12 @@ describe("a member under Node's permission model", () => {
     if (process.platform !== 'linux') this.skip()
     const { stdout } = await run(writable(), 'share', folder.at('coord'))
     assert.match(stdout, /allow reading and writing \S+coord and \/proc\/self\/fd/)
+  })
+
+  it('exports a snapshot', async () => {
+    const { stdout } = await run(writable(), 'export', folder.at('backup'))
+    assert.equal(stdout, 'locked')
+    assert.ok((await verifySnapshot(folder.at('backup'))).nodes > 0)
   })
 
   it('opens a FileStorage, or explains that this Node.js release disables fsync', async () => {
