@@ -20,10 +20,15 @@ export function pinDirectory(directory: string, what: string): PinnedDirectory {
   if (isWindows()) return { ...noLock, stats: statSync(directory, { bigint: true }), isExclusive: false }
   const exclusive = openExclusively(directory, what)
   const descriptor = exclusive ?? openSync(directory, 'r')
-  return {
-    stats: fstatSync(descriptor, { bigint: true }),
-    isExclusive: exclusive !== undefined,
-    release: async () => closeSync(descriptor),
+  try {
+    return {
+      stats: fstatSync(descriptor, { bigint: true }),
+      isExclusive: exclusive !== undefined,
+      release: async () => closeSync(descriptor),
+    }
+  } catch (error) {
+    closeSync(descriptor)
+    throw error
   }
 }
 

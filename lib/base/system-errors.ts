@@ -3,10 +3,22 @@
  * exist", from an inconclusive failure.
  */
 
-export const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException | undefined)?.code
+/** libuv has no name for EDQUOT, which is 122 on Linux, and 69 on macOS and the BSDs. */
+export function isUnnamedQuotaError(error: unknown): boolean {
+  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException
+  return (errno === -122 || errno === -69) && /^unknown/i.test(`${code}`)
+}
+
+export const codeOf = (error: unknown): string | undefined =>
+  isUnnamedQuotaError(error) ? 'EDQUOT' : (error as NodeJS.ErrnoException | undefined)?.code
 
 /** Whether the error means that the path does not exist. */
 export const isAbsent = (error: unknown): boolean => codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR'
+
+/** A rejection handler for a file that need not exist. */
+export function ignoreAbsence(error: unknown): undefined {
+  if (!isAbsent(error)) throw error
+}
 
 /** Whether the permission model of Node.js or Deno rejected the call. */
 export const isDeniedByRuntime = (error: unknown): boolean =>
