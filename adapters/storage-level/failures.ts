@@ -4,9 +4,12 @@
  *
  * See storage-shared/store-fault.ts for the meaning of the codes.
  */
-import { CoordError } from '../../lib/base/errors.ts'
+import { CoordError, messageOf } from '../../lib/base/errors.ts'
 import { readOnlyAdvice } from '../../lib/base/file-systems.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
+
+/** A failure that lasts until the root database is closed and opened again. */
+export class NeedsReopening extends Error {}
 
 /** Converts any error from reading the store at `location` to a `CoordError`. */
 export function asCoordError(error: unknown, location: string): CoordError {
@@ -49,7 +52,7 @@ function codesOf(error: unknown): Set<unknown> {
 
 /** Returns the message of the root cause. The wrapping errors only report that the database is not open. */
 function deepestMessage(error: unknown): string {
-  return causes(error).at(-1)?.message ?? String(error)
+  return messageOf(causes(error).at(-1) ?? error)
 }
 
 function causes(error: unknown): Error[] {

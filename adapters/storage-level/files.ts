@@ -1,4 +1,5 @@
 /** Checks LevelDB's files for data loss that LevelDB itself does not report. */
+
 import { type BigIntStats, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,12 +7,14 @@ import { otherStoreRemedy } from '../../lib/base/ensemble-text.ts'
 import { emitWarning } from '../../lib/base/warnings.ts'
 import { mayCacheAttributes, revalidate } from '../storage-shared/attribute-cache.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
+import { NeedsReopening } from './failures.ts'
 
 /**
  * Throws COORD_STORE_DAMAGED if LevelDB's CURRENT file or manifest is missing. This check must run before LevelDB opens
- * the directory: without CURRENT, LevelDB creates a new database and deletes the remaining files.
+ * the directory: without CURRENT, LevelDB creates a new database and deletes the remaining files. Returns whether a
+ * database exists.
  */
-export async function requireCompleteDatabase(directory: string): Promise<void> {
+export async function requireCompleteDatabase(directory: string): Promise<boolean> {
   const files = await readdir(directory)
   if (!files.includes('CURRENT')) {
     if (files.some(holdsData)) throw new StoreFault('its file CURRENT is missing')
@@ -22,12 +25,15 @@ export async function requireCompleteDatabase(directory: string): Promise<void> 
         `LevelDB starts empty in ${directory}, and ignores the data that FileStorage or the share option has stored there`,
         `A member with peers copies the data from them. Otherwise, ${otherStoreRemedy}.`,
       )
-    return
+    return false
   }
   const manifest = await currentManifest(directory)
   if (/^MANIFEST-\d+$/.test(manifest) && !files.includes(manifest))
     throw new StoreFault(`its file ${manifest} is missing`)
+  return true
 }
+
+export const isDatabaseFile = (name: string): boolean => /^(?:CURRENT|MANIFEST-\d+|\d+\.(?:ldb|sst|log))$/.test(name)
 
 /**
  * Whether the presence of this file shows that the database once held data. MANIFEST-000001 is excluded, because
@@ -38,7 +44,7 @@ function holdsData(file: string): boolean {
   return /^\d+\.(?:ldb|sst|log)$/.test(file) || (/^MANIFEST-\d+$/.test(file) && file !== 'MANIFEST-000001')
 }
 
-async function currentManifest(directory: string): Promise<string> {
+export async function currentManifest(directory: string): Promise<string> {
   return (await readFile(join(directory, 'CURRENT'), 'latin1')).trim()
 }
 
@@ -132,11 +138,12 @@ class TrackedFile {
   }
 }
 
-function newestLog(directory: string): string | undefined {
-  const logs = readdirSync(directory).filter((name) => /^\d+\.log$/.test(name))
-  return logs.sort((a, b) => numberOf(a) - numberOf(b)).at(-1)
-}
+/** Returns the write-ahead logs, oldest first. */
+export const logsAmong = (names: readonly string[]): string[] =>
+  names.filter((name) => /^\d+\.log$/.test(name)).sort((a, b) => numberOf(a) - numberOf(b))
 
-const numberOf = (log: string): number => Number.parseInt(log, 10)
+const newestLog = (directory: string): string | undefined => logsAmong(readdirSync(directory)).at(-1)
 
-const replaced = (path: string): Error => new Error(`${path} was deleted or replaced while it was in use`)
+export const numberOf = (log: string): number => Number.parseInt(log, 10)
+
+const replaced = (path: string): Error => new NeedsReopening(`${path} was deleted or replaced while it was in use`)

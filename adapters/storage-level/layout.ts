@@ -1,6 +1,7 @@
 /**
  * The keys of a store. All keys share one prefix, so the application can keep its own keys in the same database.
  *
+ *     coord/bound                     the token of commit-bound.ts; not sealed, absent before 0.8.0
  *     coord/id                        8 random bytes that identify an on-disk store; not sealed, absent before 0.3.0
  *     coord/log/<last zxid>           a log record, keyed by its last zxid in 16 hex digits
  *     coord/manifest                  the checkpoint: first = zxid, last = chunk count, link = last chunk;
@@ -19,6 +20,9 @@
  */
 const prefix = 'coord/'
 
+export const boundKey: string = `${prefix}bound`
+/** A key that never has a value. Deleting it shows whether the database accepts writes. */
+export const unusedKey: string = `${prefix}probe`
 export const idKey: string = `${prefix}id`
 export const sealKey: string = `${prefix}seal`
 export const manifestKey: string = `${prefix}manifest`

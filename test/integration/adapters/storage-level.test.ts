@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { statSync } from 'node:fs'
 import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
@@ -265,10 +266,13 @@ describe('levelStorage', () => {
       assert.equal((await read(new ClassicLevel(directory.path))).records.length, 3)
     })
 
-    it('loses only the partial commit and later commits if the log is truncated in the middle of a commit', async () => {
+    it('reports a truncated log, and keeps the commits before the cut once the loss is accepted', async () => {
       using directory = new TempFolder()
       await write(new ClassicLevel(directory.path), ...manyChanges(200))
       await cut(directory.path, writeAheadLog, (length) => length - 1_000)
+      const loss = { code: 'COORD_STORE_DAMAGED', message: /of at least 200 synced commits.*delete .*coord-commits-0/ }
+      await assert.rejects(read(new ClassicLevel(directory.path)), loss)
+      await rm(directory.at('coord-commits-0'))
       const { records } = await read(new ClassicLevel(directory.path))
       assert(records.length < 200 && records.length > 100)
       assert.deepEqual(
@@ -550,10 +554,10 @@ function classicFixture(): StorageFixture {
 /** Matches LevelDB's write-ahead log files. */
 const writeAheadLog = /^\d+\.log$/
 
-/** Returns the matching files in name order. */
+/** Returns the matching files, largest first. */
 async function filesIn(directory: string, name: RegExp): Promise<string[]> {
-  const names = (await readdir(directory)).filter((each) => name.test(each)).sort()
-  return names.map((each) => join(directory, each))
+  const names = (await readdir(directory)).filter((each) => name.test(each))
+  return names.map((each) => join(directory, each)).sort((a, b) => statSync(b).size - statSync(a).size)
 }
 
 async function flipBitIn(directory: string, name: RegExp, where: number): Promise<void> {
