@@ -16,7 +16,7 @@ import { isBehind, type SoleStart } from './watermarks.ts'
 import type { Link, Zab } from './zab.ts'
 
 const remedy =
-  "No data has been deleted. If the other members have a leader, move this member's data directory aside, and start it with the same peers as the others. If they have none although all of them run, save their data with `embedded-coord snapshot FILE`, and restore that file. To keep this member's data instead, stop the others and move their directories aside"
+  "No data has been deleted. If the other members have a leader, move this member's data directory aside, and start it with the same peers as the others. If they have none although all of them run, save their data with `embedded-coord snapshot FILE` (with `--store DIR` once they have stopped), and restore that file. To keep this member's data instead, stop the others and move their directories aside"
 
 const soleStartsMax = 64
 /** Epochs count seconds (design D3). A process whose epoch lasted less than this may be part of a crash loop. */

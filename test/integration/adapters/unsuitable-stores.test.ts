@@ -57,6 +57,7 @@ describe('a broken custom store', () => {
   it('is reported with the error of its first commit', async () => {
     const cause = new Error('no such table')
     await assert.rejects(join({ commit: () => Promise.reject(cause) }), {
+      code: 'COORD_STORE_FAILED',
       message: /first commit .* no such table/,
       cause,
     })

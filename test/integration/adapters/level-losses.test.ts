@@ -1,0 +1,149 @@
+/** Data that LevelDB drops without an error. test/integration/system-calls has the tests with failing system calls. */
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { ClassicLevel } from 'classic-level'
+import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
+import { readStoppedLevelStore } from '../../../adapters/storage-level/read-stopped.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
+import type { StorageChange } from '../../../lib/ports/index.ts'
+import { warningsOf } from '../../support/coords.ts'
+import { folderFor } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
+
+const appending = (zxid: number, length = 10): StorageChange => ({
+  append: [{ first: BigInt(zxid), last: BigInt(zxid), bytes: randomBytes(length) }],
+})
+
+describe('a LevelDB store', () => {
+  const folder = folderFor('each')
+  const at = (...names: string[]): string => folder.at('db', ...names)
+  const logs = (): string[] => readdirSync(at()).filter((name) => name.endsWith('.log'))
+  const loss = { code: 'COORD_STORE_DAMAGED', message: /only 0 of at least 3 synced commits/ }
+
+  /** Opens the store, appends records, and returns the number of records that it had before. */
+  async function append(count: number, select = (db: ClassicLevel): Level => db): Promise<number> {
+    await using db = new ClassicLevel(at())
+    const storage = levelStorage(select(db))
+    try {
+      const { length } = (await storage.open()).records
+      for (let added = 1; added <= count; added++) await storage.commit(appending(length + added))
+      return length
+    } finally {
+      await storage.close()
+    }
+  }
+
+  it('reports the loss of its only log at every start, and to a backup', async () => {
+    await append(3)
+    for (const log of logs()) truncateSync(at(log))
+    await assert.rejects(readStoppedLevelStore(at(), undefined), loss)
+    for (let start = 0; start < 2; start++) await assert.rejects(append(0), loss)
+  })
+
+  it('reports a loss only for the sublevel that has suffered it', async () => {
+    await append(5, (db) => db.sublevel('a'))
+    await append(3, (db) => db.sublevel('b'))
+    for (const log of logs()) truncateSync(at(log))
+    assert.equal(await append(0, (db) => db.sublevel('a')), 5)
+    await assert.rejects(
+      append(0, (db) => db.sublevel('b')),
+      loss,
+    )
+  })
+
+  it('records its commits without being closed', async () => {
+    const storage = levelStorage(new ClassicLevel(at()))
+    await storage.open()
+    await storage.commit(appending(1))
+    await until('the bound is written', () => readFileSync(at('coord-commits-0')).readBigUInt64BE() === 1n)
+    await storage.close()
+  })
+
+  const harmless: Record<string, { records: number; change: (backup: string) => unknown }> = {
+    'it was cleared': {
+      records: 0,
+      change: async () => {
+        await using db = new ClassicLevel(at())
+        await db.clear()
+      },
+    },
+    'it was destroyed': { records: 0, change: () => ClassicLevel.destroy(at()) },
+    'a copy was restored whose bound is newer than its log': {
+      records: 2,
+      change: (backup) => {
+        cpSync(at('coord-commits-0'), `${backup}/coord-commits-0`)
+        rmSync(at(), { recursive: true })
+        cpSync(backup, at(), { recursive: true })
+      },
+    },
+    'a power failure has emptied its bound': { records: 5, change: () => truncateSync(at('coord-commits-0')) },
+    'a power failure has garbled its bound': {
+      records: 5,
+      change: () => writeFileSync(at('coord-commits-0'), Buffer.alloc(12, 0x7f)),
+    },
+    'an older release has used it since an interrupted opening': {
+      records: 5,
+      change: (backup) => cpSync(backup, at('coord-opening'), { recursive: true }),
+    },
+  }
+  for (const [title, { records, change }] of Object.entries(harmless))
+    it(`opens after ${title}`, async () => {
+      await append(2)
+      cpSync(at(), folder.at('backup'), { recursive: true })
+      await append(3)
+      await change(folder.at('backup'))
+      assert.equal(await append(1), records)
+      assert.equal(await append(0), records + 1)
+    })
+
+  it('keeps its log while LevelDB cannot confirm that it was read', async function () {
+    if (process.platform === 'win32') this.skip()
+    await append(3)
+    const before = logs()
+    rmSync(at('LOG'))
+    for (const name of ['LOG', 'LOG.old']) mkdirSync(at(name, 'obstacle'), { recursive: true })
+    await assert.rejects(append(0), { code: 'COORD_STORE_FAILED' })
+    assert.ok(before.every((log) => logs().includes(log)))
+    rmSync(at('LOG'), { recursive: true })
+    assert.equal(await append(0), 3)
+  })
+
+  for (const method of ['put', 'clear'] as const)
+    it(`replaces its log before it acknowledges a commit, if a concurrent ${method} reports its failure late`, async () => {
+      await using db = new ClassicLevel(at())
+      const failLate = () =>
+        new Promise((_, reject) => db.once('write', () => setTimeout(reject, 50, new Error('full'))))
+      Reflect.set(db, `_${method}`, failLate)
+      const storage = levelStorage(db.sublevel('coord'))
+      await storage.open()
+      await storage.commit(appending(1))
+      const before = logs()
+      const failed = assert.rejects(method === 'put' ? db.put('key', 'value') : db.clear(), /full/)
+      await storage.commit(appending(2))
+      assert.ok(!logs().some((log) => before.includes(log)))
+      await failed
+      await storage.close()
+    })
+
+  it('closes its member if the database of its sublevel must be reopened', async () => {
+    await using db = new ClassicLevel(at())
+    await using coord = await joinEnsemble({ storage: db.sublevel('coord') })
+    warningsOf(coord)
+    rmSync(at('CURRENT'))
+    await assert.rejects(coord.create('/a'))
+    await until('the member closes', () => coord.state === 'closed')
+    assert.match(coord.explain().failure ?? '', /CURRENT was deleted.*must be reopened/)
+  })
+
+  it('merges new tables when it is quiet, so that no large compaction waits for a crowded disk', async () => {
+    const db = new ClassicLevel(at(), { writeBufferSize: 2 ** 20 })
+    const storage = levelStorage(db)
+    await storage.open()
+    // Two tables go to deeper levels, and LevelDB leaves up to three in level 0.
+    for (let zxid = 1; zxid <= 5; zxid++) await storage.commit(appending(zxid, 2 ** 21))
+    await until('a merge begins', () => readFileSync(at('LOG'), 'utf8').includes("level-0 from 'coord/seal'"))
+    await until('level 0 is empty', () => db.getProperty('leveldb.num-files-at-level0') === '0')
+    await storage.close()
+  })
+})
