@@ -14,7 +14,7 @@ export class Bundle implements Disposable {
   /**
    * Bundles `sources`, which are relative to the project root. `edit` patches the library to simulate another version.
    */
-  static async of(sources: readonly string[], edit?: Edit): Promise<Bundle> {
+  static async of(sources: readonly string[], edit?: Edit, plugins: readonly Plugin[] = []): Promise<Bundle> {
     const bundle = new Bundle()
     symlinkSync(join(root, 'node_modules'), join(bundle.folder, 'node_modules'), 'junction')
     await build({
@@ -30,7 +30,7 @@ export class Bundle implements Disposable {
       target: 'node20.19',
       packages: 'external',
       logLevel: 'warning',
-      plugins: [threadIn(bundle), ...(edit === undefined ? [] : [edited(edit)])],
+      plugins: [threadIn(bundle), ...(edit === undefined ? [] : [edited(edit)]), ...plugins],
     })
     return bundle
   }

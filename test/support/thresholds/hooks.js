@@ -6,11 +6,11 @@ export function initialize(data) {
 }
 
 /** `source` is TypeScript or minified JavaScript, depending on whether tsx has already compiled it. */
-export function withSetters(source, path) {
+export function withSetters(source, path, names = namesByFile) {
   const file = /\/((?:lib|adapters)\/[\w/.-]+\.ts)$/.exec(path.replaceAll('\\', '/'))?.[1]
-  if (namesByFile[file] === undefined || !source) return source
+  if (names[file] === undefined || !source) return source
   let text = Buffer.from(source).toString()
-  for (const name of namesByFile[file]) {
+  for (const name of names[file]) {
     const setter = `globalThis[Symbol.for('thresholds')]?.connect('${file}', '${name}', ${name}, (value) => { ${name} = value })`
     const assignable = text.replace(new RegExp(`\\bconst(?= ${name}(?:: \\w+)? ?=)`), 'let  ')
     // tsx wraps a CommonJS module in a function. Inserting at its end keeps the source map valid.
