@@ -100,8 +100,7 @@ async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal |
     await handle.close()
     signal?.throwIfAborted()
     await renameFile(temporary, file)
-    // The permission model of Node.js disables `fsync` on a descriptor, but not on a `FileHandle`.
-    await syncDirectory(dirname(file), open)
+    await syncDirectory(dirname(file))
     return result
   } catch (error) {
     await handle.close().catch(() => {})

@@ -1,4 +1,5 @@
 /** Takes a lock in the given mode, and prints the outcome. */
+import { open } from 'node:fs/promises'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { messageOf } from '../../../lib/base/errors.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
@@ -10,6 +11,10 @@ try {
     ...(mode === 'share' && { share: value }),
     ...(mode === 'storage' && { storage: new FileStorage(value) }),
   })
+  if (mode === 'sync') {
+    await using file = await open(value, 'w')
+    await file.sync()
+  }
   if (mode === 'export') await coord.exportSnapshot(value)
   await coord.withLock('/lock', () => process.stdout.write('locked'))
 } catch (error) {

@@ -47,8 +47,10 @@ describe("a member under Node's permission model", () => {
     assert.match(stdout, /allow reading and writing \S+coord and \/proc\/self\/fd/)
   })
 
-  it('exports a snapshot', async () => {
+  it('exports a snapshot, unless this Node.js release lets no program sync a file', async () => {
+    const maySync = (await run(writable(), 'sync', folder.at('probe'))).stdout === 'locked'
     const { stdout } = await run(writable(), 'export', folder.at('backup'))
+    if (!maySync) return assert.match(stdout, /could not be written.*fsync API is disabled/)
     assert.equal(stdout, 'locked')
     assert.ok((await verifySnapshot(folder.at('backup'))).nodes > 0)
   })
