@@ -9,7 +9,7 @@
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
 full_groups='comparison world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments crashes'
-full_groups+=' zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
+full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # The gate installs only package versions that were published before this date. Advance it with each release.
 gate_packages_before=2026-12-30
@@ -88,7 +88,7 @@ steps_of() {
       ;;
     integration)
       needs openssl gcc libc6-dev procps util-linux
-      real_time npm run test:integration -- --skip deployments/
+      real_time npm run test:integration -- --skip deployments/ --skip system-calls/
       ;;
     deployments)
       needs bsdutils chromium procps util-linux
@@ -97,6 +97,10 @@ steps_of() {
     crashes)
       # Each of these tests keeps both cores busy.
       real_time npm run test:integration -- --jobs 1 kill-cycles full-memory
+      ;;
+    system-calls)
+      needs gcc libc6-dev
+      real_time npm run test:integration -- system-calls/
       ;;
     zookeeper)
       needs zookeeper default-jdk-headless python3-kazoo libcurator-recipes-java libcurator-test-java libzookeeper-java \

@@ -126,7 +126,11 @@ describe('the free space of a volume', () => {
     await db.compactRange('!', 'z')
     using _free = reportFree(() => 1)
     const keys: unknown[] = []
-    using _compaction = replaced(db, 'compactRange', () => async (start, end) => void keys.push(start, end))
+    // An empty range only replaces the log.
+    using _compaction = replaced(db, 'compactRange', (original) => async (start, end) => {
+      if (start === '\0' && end === start) await original.call(db, start, end)
+      else keys.push(start, end)
+    })
     const storage = levelStorage(db.sublevel('coord'))
     await storage.open()
     const usedBytes = (await storage.measureSpace?.())?.usedBytes ?? MiB
@@ -140,6 +144,7 @@ describe('the free space of a volume', () => {
     const db = new ClassicLevel(folder.path)
     const storage = levelStorage(db)
     await storage.open()
+    await storage.commit({})
     let finish: (() => void) | undefined
     await storage.reclaimSpace?.()
     let compaction: Promise<void> | undefined
