@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { MessageOf } from '../../../lib/core/zab/message.ts'
-import { lacksCommitted } from '../../../lib/core/zab/outdated-leader.ts'
+import { lacksCommitted, provenCommit } from '../../../lib/core/zab/outdated-leader.ts'
 import type { MemberWatermark } from '../../../lib/core/zab/watermarks.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
@@ -201,6 +201,22 @@ describe('LG15: an old copy of a store @slow', () => {
         marks: marks.flatMap((mark) => (mark.id === zabOf('c').id ? change(mark) : mark)),
       })
     assert.deepEqual([isRejected(() => []), isRejected((mark) => [{ ...mark, zxid: zxidZero }])], [false, true])
+  })
+
+  it('is not suspected for reverting a configuration change that only the old voters have acknowledged', async () => {
+    await takeCopy(1)
+    for (const other of ['b', 'c']) deployment.world.network.block(other, 'a')
+    const leader = deployment.coord('a')
+    leader.reconfigure({ voters: 3 }).catch(() => {})
+    for (const value of ['one', 'two']) {
+      await deployment.advance(50)
+      leader.setData('/orders', value).catch(() => {})
+    }
+    await deployment.advance(50)
+    const learner = zabOf('b')
+    const { zxid } = learner.configurations.pending ?? assert.fail('no change is pending')
+    assert.ok((learner.watermarks.of(zabOf('a').id)?.zxid ?? zxidZero) >= zxid)
+    assert.equal(provenCommit(learner), zabOf('a').committed)
   })
 
   it('is recognized by its older configuration if a member keeps no log to compare', async () => {

@@ -123,6 +123,23 @@ describe('the watches of a session that moves', () => {
     await assertSame(3 * resumedPerTurn + 41)
   })
 
+  test('lose no event if a second move interrupts a replay of several turns @slow', async (fleet) => {
+    let isArmed = false
+    const misread = (frame: ItemFrame): ItemFrame => {
+      if (!isArmed || !frame.items.some(({ kind }) => kind === 'event')) return frame
+      isArmed = false
+      move(fleet, remote)
+      return frame
+    }
+    const { remote, writer, assertSame } = await watchers(fleet, { misread })
+    const burst = () => Promise.all(Array.from({ length: 4 * resumedPerTurn }, () => writer.setData('/t/a', '')))
+    await missing(fleet, remote, burst)
+    isArmed = true
+    for (let round = 0; round < 40; round += 1) await fleet.until(writer.setData('/t/a', ''))
+    await assertSame(4 * resumedPerTurn + 41)
+    assert.equal(remote.dials, 3)
+  })
+
   test('are restored before a read and a write that follow the move @slow', async (fleet) => {
     const { remote } = await watchers(fleet)
     const { client } = remote
