@@ -29,6 +29,9 @@ export class VirtualProcess {
   readonly #options: ProcessOptions
   #first: Kind
   #held: { readonly kind: Kind; readonly run: () => void }[] = []
+  /** The callbacks of pending timers. The scheduler has only their ids, so it keeps no dead or cancelled callback. */
+  readonly #timers = new Map<number, () => void>()
+  #lastTimer = 0
   #pausedUntil = -1
   #dead = false
   readonly #deathListeners: (() => void)[] = []
@@ -63,7 +66,8 @@ export class VirtualProcess {
     if (this.#dead) return
     this.#dead = true
     this.#held = []
-    for (const listener of this.#deathListeners) listener()
+    this.#timers.clear()
+    for (const listener of this.#deathListeners.splice(0)) listener()
   }
 
   /** Calls the listener when the process is killed. */
@@ -147,17 +151,16 @@ export class VirtualProcess {
   }
 
   #setTimer(delayMs: number, callback: () => void): Timer {
-    let cancelled = false
-    this.#scheduler.schedule(delayMs + timerGrainMs, () => {
-      if (cancelled) return
-      this.enter('timer', () => {
-        if (!cancelled) callback()
-      })
-    })
-    return {
-      cancel: () => {
-        cancelled = true
-      },
+    const id = ++this.#lastTimer
+    if (!this.#dead) this.#timers.set(id, callback)
+    const fire = (): void => {
+      const pending = this.#timers.get(id)
+      this.#timers.delete(id)
+      pending?.()
     }
+    this.#scheduler.schedule(delayMs + timerGrainMs, () => {
+      if (this.#timers.has(id)) this.enter('timer', fire)
+    })
+    return { cancel: () => void this.#timers.delete(id) }
   }
 }
