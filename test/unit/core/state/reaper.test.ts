@@ -30,6 +30,18 @@ describe('the reaper of expired TTL and container nodes', () => {
     assert.equal(reaper.takeReapable(viewAt(fixture, due + 100, 3)).length, 2)
   })
 
+  it('reaches an empty container behind many others, although each term has only one step', () => {
+    const fixture = new Fixture()
+    for (let index = 0; index < 15_000; index++) fixture.do(create(`/c${index}`, { mode: 'container' }))
+    fixture.multi(create('/c14999/child'), { type: 'delete', path: '/c14999/child', version: -1 })
+    const reaper = new Reaper(60_000)
+    const found = [1000, 2000, 3000, 4000, 5000].flatMap((now) => {
+      reaper.begin(now, true)
+      return reaper.takeReapable(viewAt(fixture, now)).map(({ path }) => path)
+    })
+    assert.deepEqual([...new Set(found)], ['/c14999'])
+  })
+
   it('scans container nodes in bounded steps, visiting each container once per scan', () => {
     const fixture = new Fixture()
     fixture.multi(...Array.from({ length: 5000 }, (_, index) => create(`/c${index}`, { mode: 'container' })))
