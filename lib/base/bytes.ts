@@ -70,12 +70,32 @@ export function transientCopyOf(bytes: Uint8Array): Uint8Array {
 /** Znode values of at least this many bytes get their own buffer instead of a slice of a pooled block. */
 const ownBytesMin = 513
 
+/** Znode values have their own pool, because they outlive the replies and requests that fill the other pools. */
+let valueBlock = newBlock()
+let valueUsed = 0
+
 /**
- * Copies a value that will be stored in a znode. A small value is copied into a pooled block. A large value gets its
- * own buffer, which the znode can keep without a second copy.
+ * Copies a value that will be stored in a znode. A small value is copied into a pooled block, which the node store
+ * releases once the node is no longer recent. A large value gets its own buffer, which the znode can keep.
  */
 export function valueCopyOf(bytes: Uint8Array): Uint8Array {
-  return bytes.length < ownBytesMin ? copyOf(bytes) : new Uint8Array(bytes)
+  const { length } = bytes
+  if (length <= heapBytesMax || length >= ownBytesMin) return new Uint8Array(bytes)
+  if (valueUsed + length > blockBytes) {
+    valueBlock = newBlock()
+    valueUsed = 0
+  }
+  const copy = new Uint8Array(valueBlock.buffer, valueUsed, length)
+  copy.set(bytes)
+  valueUsed = (valueUsed + length + 7) & ~7
+  return copy
+}
+
+/** Returns bytes that may be kept for long: a copy, if they would keep a much larger buffer alive. */
+export function ownBytes(bytes: Uint8Array | undefined): Uint8Array | undefined {
+  // Reading the `buffer` of a tiny array would move its bytes off the heap.
+  const isOwn = bytes === undefined || (bytes.length > heapBytesMax && bytes.buffer.byteLength < 1.25 * bytes.length)
+  return isOwn ? bytes : new Uint8Array(bytes)
 }
 
 const utf8 = new TextEncoder()

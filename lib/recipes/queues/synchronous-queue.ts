@@ -10,6 +10,7 @@
  */
 
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
+import { ownBytes } from '../../base/bytes.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
   checkWaitOptions,
@@ -69,7 +70,7 @@ export class SynchronousQueue<V> {
    */
   async put(value: V, options: WaitOptions = {}): Promise<void> {
     checkWaitOptions('put', options)
-    const data = encodeValue(this.#context.codec, value)
+    const data = ownBytes(encodeValue(this.#context.codec, value))
     const offer = async (signals: Signals): Promise<Taken<undefined>> => {
       try {
         while (!(await this.#offerOnce(data, signals)));

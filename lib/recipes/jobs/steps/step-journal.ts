@@ -1,5 +1,7 @@
 /** Reads a job's step history (core/jobs/step-history.ts), for a run and for `job.steps()`. */
+
 import { isMissingNode } from '../../../api/results.ts'
+import { ownBytes } from '../../../base/bytes.ts'
 import { historyNameOf, keyIn, positionsIn, type StepRecord, stepNameMax } from '../../../core/jobs/step-records.ts'
 import type { NodeContent, RecipeSession } from '../../common/context.ts'
 import { childCount, readAll } from '../../common/parents.ts'
@@ -120,14 +122,19 @@ export class StepJournal {
     for (const [index, result] of results.entries()) {
       if (result.type !== 'getData') continue
       const { record, value } = splitRecord(result.data)
-      this.#take({ ...(record as unknown as StepRecord), position: start + index, at: result.stat.mtime, value })
+      this.#take({
+        ...(record as unknown as StepRecord),
+        position: start + index,
+        at: result.stat.mtime,
+        value: ownBytes(value),
+      })
     }
     this.position = Math.max(start, end)
   }
 
   /** Adds an entry that this process has appended at the current position, which saves a read. */
   add(record: StepRecord, value: Uint8Array | undefined): void {
-    this.#take({ position: this.position, at: 0, value, ...record })
+    this.#take({ position: this.position, at: 0, value: ownBytes(value), ...record })
     this.position += 1
   }
 
