@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { MemoryLevel } from 'memory-level'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
@@ -15,6 +16,17 @@ import { addressAt, followersOf, founders, rejectsWith, test, until, type World 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
 describe('a durable member', () => {
+  test('says that it is loading its store when the join times out', async (world) => {
+    const storage = new FileStorage(world.folder())
+    const open = storage.open.bind(storage)
+    storage.open = (...args) => sleep(1000).then(() => open(...args))
+    await rejectsWith(
+      'COORD_TIMEOUT',
+      world.join({ name: 'one', storage, joinTimeoutMs: 200 }),
+      /still loading its store/,
+    )
+  })
+
   test('keeps its data and its id across a restart', async (world) => {
     const folder = world.folder()
     const first = await world.join({ name: 'one', storage: new ClassicLevel(folder) })
@@ -188,7 +200,7 @@ describe('a durable member', () => {
     const refusal = async (joinTimeoutMs: number): Promise<unknown> => {
       const again = world.join({ name: 'member-1', storage: new FileStorage(folder), joinTimeoutMs })
       const error: unknown = await again.catch((reason: unknown) => reason)
-      return String(error).endsWith('is starting') && joinTimeoutMs < 10_000 ? refusal(4 * joinTimeoutMs) : error
+      return String(error).includes('is starting') && joinTimeoutMs < 10_000 ? refusal(4 * joinTimeoutMs) : error
     }
     const error = await refusal(300)
     await rejectsWith(
