@@ -29,6 +29,11 @@ export interface CheckpointLimits {
   readonly checkpointQuietShare: number
 }
 
+export interface LogSize {
+  readonly entries: number
+  readonly bytes: number
+}
+
 export class CheckpointPolicy {
   readonly #limits: CheckpointLimits
   readonly #member: string
@@ -41,7 +46,7 @@ export class CheckpointPolicy {
   /** The number of entries applied since the last checkpoint started. */
   #entries = 0
   #bytes: number
-  #isOverdue = false
+  #isDemanded = false
   #isPaused = false
 
   /** `member` seeds the jitter and must differ between members. `logBytes` is the size of the existing log. */
@@ -62,7 +67,7 @@ export class CheckpointPolicy {
 
   /** Makes a checkpoint due regardless of the limits, because the store's current contents cannot be trusted. */
   demand(): void {
-    this.#isOverdue = true
+    this.#isDemanded = true
   }
 
   /** From now on, only `demand` makes a checkpoint due. */
@@ -77,19 +82,24 @@ export class CheckpointPolicy {
    * @param isQuiet Whether the write rate is low.
    */
   isDue(records: number, bytes: number, isQuiet: boolean = false): boolean {
-    const { checkpointEntries, checkpointBytes, checkpointShare, checkpointQuietShare } = this.#limits
-    if (this.#isOverdue || this.#isPaused) return this.#isOverdue
-    const share = isQuiet ? this.#share * checkpointQuietShare : this.#share
+    if (this.#isDemanded || this.#isPaused) return this.#isDemanded
+    const share = isQuiet ? this.#share * this.#limits.checkpointQuietShare : this.#share
+    return this.isLong({ entries: this.#entries, bytes: this.#bytes }, records, bytes, share)
+  }
+
+  /** Whether a log of this size makes a checkpoint due. See `isDue`. */
+  isLong(log: LogSize, records: number, bytes: number, share: number = this.#share): boolean {
+    const { checkpointEntries, checkpointBytes, checkpointShare } = this.#limits
     return (
-      this.#entries >= share * Math.max(checkpointEntries, records * checkpointShare) ||
-      this.#bytes >= share * Math.max(checkpointBytes, bytes * checkpointShare)
+      log.entries >= share * Math.max(checkpointEntries, records * checkpointShare) ||
+      log.bytes >= share * Math.max(checkpointBytes, bytes * checkpointShare)
     )
   }
 
   begin(): void {
     this.#entries = 0
     this.#bytes = 0
-    this.#isOverdue = false
+    this.#isDemanded = false
     this.#begun += 1
     this.#share = this.#nextShare()
   }

@@ -3,10 +3,11 @@
  * and is decoded in slices so that a large store does not block the application's event loop. Inconsistent contents
  * cause COORD_STORE_DAMAGED.
  */
+import { epochOf } from '../../base/zxid.ts'
 import type { PeerStart } from '../../core/peer.ts'
 import { ReplicatedState } from '../../core/state/apply.ts'
 import { TreeRestoration } from '../../core/state/restoration.ts'
-import { type Batch, lastOf, packed } from '../../core/zab/batch.ts'
+import { type Batch, countOf, lastOf, packed } from '../../core/zab/batch.ts'
 import type { SnapshotHead } from '../../core/zab/state-machine.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { StoredState } from '../../ports/storage.ts'
@@ -18,6 +19,7 @@ import {
   decodeSoleStarts,
   readRecords,
 } from '../../wire/stored.ts'
+import type { LogSize } from './checkpoint-policy.ts'
 import { clockBoundIn } from './clock-note.ts'
 import { doubtIn } from './doubt-note.ts'
 
@@ -42,6 +44,8 @@ export class Recovery {
   /** The sizes of the checkpoint and the log, in bytes. The values are final once recovery has finished. */
   checkpointBytes = 0
   logBytes = 0
+  /** The part of the log after the checkpoint that already existed when the log's last epoch began. */
+  olderLog: LogSize = { entries: 0, bytes: 0 }
   #bytesInTurn = 0
 
   constructor(handlers: RecoveryHandlers) {
@@ -98,9 +102,17 @@ export class Recovery {
   async readLog({ records }: StoredState, resume: (batches: readonly Batch[]) => void): Promise<void> {
     const total = this.#done + records.length
     let batches: Batch[] = []
+    const read = { entries: 0, bytes: 0 }
+    let epoch = 0
     for (const { bytes } of records) {
       const batch = decodeBatch(bytes)
-      if (lastOf(batch) > (this.#head?.zxid ?? 0n)) batches.push(packed(batch))
+      if (lastOf(batch) > (this.#head?.zxid ?? 0n)) {
+        if (epochOf(batch.first) !== epoch) this.olderLog = { ...read }
+        epoch = epochOf(batch.first)
+        read.entries += countOf(batch)
+        read.bytes += bytes.length
+        batches.push(packed(batch))
+      }
       this.logBytes += bytes.length
       this.#bytesInTurn += bytes.length
       this.#done += 1

@@ -18,18 +18,22 @@ export type Pacing = Pick<Pacer, 'pause' | 'attend'>
 export class Pacer {
   readonly #clock: Clock
   readonly #pace: Pace
+  readonly #isUnlimited: (() => boolean) | undefined
   #worksUntil = 0
   #writing: Promise<void> = Promise.resolve()
   /** The duration of the last write. */
   #writeMs = 0
 
-  constructor(clock: Clock, pace: Pace) {
+  /** While `isUnlimited` returns true, the job pauses only for one event-loop turn. */
+  constructor(clock: Clock, pace: Pace, isUnlimited?: () => boolean) {
     this.#clock = clock
     this.#pace = pace
+    this.#isUnlimited = isUnlimited
   }
 
   /** Resolves when the job may process its next slice. An urgent job skips the rest period after disk writes. */
   async pause(isUrgent: boolean): Promise<void> {
+    if (this.#isUnlimited?.() === true) return new Promise((resolve) => this.#clock.defer(resolve))
     const { pauseMs, share, workMsMax } = this.#pace
     const since = this.#clock.now()
     if (since < this.#worksUntil) return

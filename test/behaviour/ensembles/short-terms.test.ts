@@ -1,6 +1,9 @@
 /** Maintenance makes progress however briefly each process runs, or each leader leads. */
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { JoinOptions } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { Deployment } from '../../support/deployment.ts'
 
 describe('empty containers', () => {
   it('are deleted although each process ends at once', async () => {
@@ -22,5 +25,58 @@ describe('empty containers', () => {
       await ensemble.advance(1000)
     }
     assert.equal(await coord.exists('/locks'), undefined)
+  })
+})
+
+describe('a checkpoint that short runs leave unfinished', () => {
+  let deployment: Deployment
+  let finished = 0
+  const count = (event: unknown): void => {
+    if ((event as { type: string }).type === 'checkpointed') finished++
+  }
+
+  /** Starts the member, and then closes or kills it. Returns how long the closing took. */
+  async function run(ending: 'kill' | { timeoutMs: number }, options: JoinOptions = {}): Promise<number> {
+    await deployment.until(deployment.launch('a', 'a', options))
+    const coord = deployment.coord('a')
+    await deployment.until(coord.sync())
+    const { now } = deployment.world
+    if (ending !== 'kill') await deployment.until(coord.close(ending))
+    deployment.world.crash(deployment.machine('a'))
+    return deployment.world.now - now
+  }
+
+  beforeEach(async () => {
+    deployment = new Deployment({ limits: { checkpointEntries: 40 } })
+    await deployment.start('a', 'a')
+    deployment.machine('a').disk.syncMs = () => 10
+    const values = Array.from({ length: 40 }, (_, index) =>
+      deployment.coord('a').create(`/${index}`, 'x'.repeat(200_000)),
+    )
+    deployment.machine('a').member?.pauseCheckpoints()
+    await deployment.until(Promise.all(values))
+    deployment.world.crash(deployment.machine('a'))
+    finished = 0
+    subscribe('embedded-coord:storage', count)
+    await run('kill')
+    assert.equal(finished, 0, 'an ordinary restart waits for no checkpoint')
+  })
+
+  afterEach(async () => {
+    unsubscribe('embedded-coord:storage', count)
+    await deployment[Symbol.asyncDispose]()
+  })
+
+  it('is finished by the next join', async () => {
+    await run('kill')
+    await run('kill')
+    assert.equal(finished, 1)
+  })
+
+  it('is finished by close() if the join does not wait, but only within timeoutMs', async () => {
+    assert.ok((await run({ timeoutMs: 50 }, { waitFor: 'start' })) <= 50)
+    assert.equal(finished, 0)
+    await run({ timeoutMs: 5000 }, { waitFor: 'start' })
+    assert.equal(finished, 1)
   })
 })
