@@ -17,6 +17,11 @@ const warningShare = 0.75
 const stepsPerReserve = 12
 /** A record can take twice its size, because it may leave the rest of a log segment unused. */
 const logCostMax = 2
+/**
+ * A running checkpoint measures its volume this often. Once the store's capacity has fallen below this share, the
+ * checkpoint must leave room for one of the store's own compactions.
+ */
+const crowding = { intervalMs: 100, share: 0.95, compactionBytes: 32 * 2 ** 20 } as const
 const sampleBytesMin = 2 ** 20
 
 export interface DiskBudgetHandlers {
@@ -45,6 +50,8 @@ export class DiskBudget {
   #stagedBytes = 0
   /** Counts the commits: all of them, those before the last measurement, and those before the last exact one. */
   readonly #commits = { all: 0, measured: -1, exact: -1 }
+  /** The free and used bytes on the volume: now, and when the latest checkpoint began. */
+  readonly #volumeBytes = { now: 0, atCheckpoint: 0 }
   #isLow = false
   #timer: Timer | undefined
 
@@ -116,10 +123,35 @@ export class DiskBudget {
     this.#measuring = undefined
     this.#measureAt = this.#clock.now() + measureIntervalMs
     if (space?.isUnsteady === true && this.bytes < unlimited) return
+    if (space !== undefined) this.#volumeBytes.now = space.freeBytes + space.usedBytes
     const bytes = Math.max(1, Math.min(unlimited, Math.floor((this.#capacity - this.#logReserve) / 2)))
     if (Math.abs(bytes - this.bytes) <= changeShareMin * bytes) return
     this.bytes = bytes
     this.#handlers.budgetChanged()
+  }
+
+  /** Whether the store needs free space to delete data, so that it cannot recover from a full volume on its own. */
+  get needsHeadroom(): boolean {
+    return this.#space?.headroomBytes !== undefined
+  }
+
+  noteCheckpointBegun(): void {
+    this.#volumeBytes.atCheckpoint = this.#volumeBytes.now
+  }
+
+  /** Whether another program has taken the room of the running checkpoint, which the caller must then abandon. */
+  async isCrowdedOut(checkpointBytes: number): Promise<boolean> {
+    const isOutdated = this.#clock.now() >= this.#measureAt - measureIntervalMs + crowding.intervalMs
+    if (isOutdated) {
+      await this.#measuring
+      this.#measuring ??= this.#measure(false)
+      await this.#measuring
+    }
+    if (this.#volumeBytes.now >= crowding.share * this.#volumeBytes.atCheckpoint) return false
+    if (this.#freeBeside(checkpointBytes) >= Math.min(checkpointBytes, crowding.compactionBytes)) return false
+    // Such a store does not overwrite the chunks in place.
+    this.#stagedBytes = 0
+    return true
   }
 
   /** Whether the rest of a checkpoint of this size fits. */

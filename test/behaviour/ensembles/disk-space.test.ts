@@ -1,6 +1,8 @@
 /** Members whose volumes are too small for their data or for a checkpoint. */
+
 import assert from 'node:assert/strict'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
+import { sleep } from '../../../lib/base/sleep.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import type { LogRecord, StorageChange } from '../../../lib/ports/storage.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
@@ -73,6 +75,38 @@ describe('a shortage of disk space @slow', () => {
     await resize(100 * MiB)
     await ensemble.until(coord.create('/c'))
   })
+
+  for (const [outcome, leftBytes] of [
+    ['abandons', MiB],
+    ['finishes', 50 * MiB],
+  ] as const)
+    it(`${outcome} the running checkpoint of a store that compacts if another program leaves ${leftBytes} bytes`, async () => {
+      let freeBytes = 1000 * MiB
+      GuardedStorage.prototype.measureSpace = async () => ({
+        freeBytes,
+        usedBytes: 0,
+        logReserveBytes: 1000,
+        headroomBytes: 1000,
+      })
+      await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1, durable: true }, { limits })
+      const [coord] = ensemble.coords
+      const events: string[] = []
+      GuardedStorage.prototype.commit = async function (change) {
+        if (change.checkpoint !== undefined) events.push('finished')
+        if (change.stage?.from === 0 && events.push('begun') === 1) {
+          freeBytes = leftBytes
+          await sleep(coord.hosting.clock, 200)
+        }
+        return commit.call(this, change)
+      }
+      for (let node = 0; node < 6; node++) await ensemble.until(coord.create(`/${node}`, new Uint8Array(600_000)))
+      while (events.length === 0) await ensemble.until(coord.setData('/0', undefined))
+      await ensemble.advance(3000)
+      assert.deepEqual(events, outcome === 'abandons' ? ['begun'] : ['begun', 'finished'])
+      freeBytes = 1000 * MiB
+      await ensemble.advance(20_000)
+      assert.equal(events.at(-1), 'finished')
+    })
 
   it('accepts the first write after space has returned', async () => {
     const free = [MiB]
