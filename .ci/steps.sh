@@ -33,6 +33,7 @@ steps_of() {
       simulated npm run world -- --start 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
+      simulated npm run world -- --start 1 --scenario ownCloses --seeds 2
       simulated npm run sim -- --start 1 --seeds 10
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
       simulated npx tsx test/simulation/placement/run.ts 4
@@ -50,6 +51,7 @@ steps_of() {
       ;;
     world)
       simulated npm run world -- --start "$START" --seeds 200
+      simulated npm run world -- --start "$START" --scenario ownCloses --seeds 40
       simulated npm run world -- --start "$START" --scenario bursts --seeds 20
       simulated npm run world -- --start "$START" --scenario burstsWithFaults --seeds 20
       simulated npm run world -- --start "$START" --scenario deploys --seeds 5

@@ -3,6 +3,7 @@
  * for example if the machine is already down or the member must not lose its state.
  */
 
+import { inScope } from '../../../lib/api/work-scope.ts'
 import type { MemberId } from '../../../lib/core/zab/configuration.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
@@ -191,7 +192,7 @@ export class Faults {
         return this.#powerCutAll(fault)
       case 'close':
       case 'leave':
-        return this.#close(fault)
+        return this.#close(this.#machine(fault.machine), fault)
       case 'transfer':
         return this.#transfer(fault)
       case 'pause':
@@ -360,8 +361,23 @@ export class Faults {
   }
 
   /** A graceful restart. A member that leaves rejoins later. */
-  #close({ kind, machine: index, forMs }: FaultOf<'close' | 'leave'>): boolean {
-    const machine = this.#machine(index)
+  /** Closes a coord from inside one of its runs. Unless it `exits`, the process lives until closing is complete. */
+  closeFromRun(machine: Machine, kind: 'close' | 'leave', exits: boolean): Promise<void> | undefined {
+    if (this.#isOver || this.#keptDown.has(machine)) return undefined
+    let call: Promise<void> | undefined
+    this.#close(machine, { kind, forMs: 1000 }, (coord) => {
+      this.hit(`${kind} from a run`)
+      call = coord[kind]()
+      return exits ? call : inScope({ isActive: false }, () => coord.close())
+    })
+    return call
+  }
+
+  #close(
+    machine: Machine,
+    { kind, forMs }: Pick<FaultOf<'close' | 'leave'>, 'kind' | 'forMs'>,
+    close = (coord: Coord<unknown>) => coord[kind](),
+  ): boolean {
     const { coord, process } = machine
     if (coord === undefined || coord.state === 'closed' || machine.process.isPaused || !this.#mayStop(machine))
       return false
@@ -376,8 +392,7 @@ export class Faults {
       this.#stop(machine, {})
       this.#later(forMs, () => this.start(machine))
     }
-    const closing = kind === 'leave' ? coord.leave() : coord.close()
-    closing.then(closed, (error: Error) => {
+    close(coord).then(closed, (error: Error) => {
       this.#chaos.recorder.history.breakdowns.push(`${machine.name} does not close: ${error.message}`)
       closed()
     })

@@ -11,10 +11,12 @@ import type { Machine, World } from '../../../lib/testing/world.ts'
 import { childJobs } from '../swarm/child-jobs.ts'
 import { isExpected, type Life, tolerate, type Workload } from '../swarm/workload.ts'
 import { workloads } from '../swarm/workloads.ts'
+import type { Faults } from './faults.ts'
 import type { Entry } from './history.ts'
 import { operatedWorkloads } from './operators/index.ts'
 import type { OperatedWorld } from './operators/operated.ts'
 import { protectedJobs } from './operators/protected-jobs.ts'
+import { type ClosingWorld, ownCloses } from './own-closes.ts'
 import type { RecipePlan } from './plan.ts'
 import type { Recorder } from './recorder.ts'
 import { Violation } from './violation.ts'
@@ -58,7 +60,7 @@ class ProcessLife implements Life {
   }
 }
 
-export class Recipe implements OperatedWorld {
+export class Recipe implements OperatedWorld, ClosingWorld {
   readonly root: string = root
   readonly seed: number
   readonly random: Random
@@ -66,20 +68,28 @@ export class Recipe implements OperatedWorld {
   readonly #world: World
   readonly #recorder: Recorder
   readonly #machines: readonly Machine[]
+  readonly #faults: Faults
   readonly #name: string
   readonly #workload: Workload
   readonly #ending = new AbortController()
   readonly #running = new Map<Promise<void>, ProcessLife>()
   #violation: Violation | undefined
 
-  constructor(world: World, recorder: Recorder, machines: readonly Machine[], { name, machines: count }: RecipePlan) {
+  constructor(
+    world: World,
+    recorder: Recorder,
+    faults: Faults,
+    machines: readonly Machine[],
+    { name, machines: count }: RecipePlan,
+  ) {
     this.seed = world.seed
     this.random = new Random(world.seed, `recipe ${name}`)
     this.#world = world
     this.#recorder = recorder
     this.#machines = machines.slice(0, count)
+    this.#faults = faults
     this.#name = name
-    const factory = { ...workloads, ...operatedWorkloads, protectedJobs, childJobs }[name]
+    const factory = { ...workloads, ...operatedWorkloads, protectedJobs, childJobs, ownCloses }[name]
     if (factory === undefined) throw new Error(`there is no workload ${name}`)
     // Many loops of a workload may listen to this signal.
     setMaxListeners(0, this.#ending.signal)
@@ -114,6 +124,11 @@ export class Recipe implements OperatedWorld {
 
   operatorOf({ operator }: ProcessLife): Operator {
     return operator
+  }
+
+  closeCoord(life: ProcessLife, kind: 'close' | 'leave', exits: boolean): Promise<void> | undefined {
+    const machine = this.#machines.find(({ process }) => process === life.process)
+    return machine && this.#faults.closeFromRun(machine, kind, exits)
   }
 
   isAwake(life: ProcessLife): boolean {

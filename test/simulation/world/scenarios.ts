@@ -185,6 +185,7 @@ function recipeOf(name: string, stream: string, crashes: boolean): Scenario {
 const lines = recipeOf('locks', 'lines', false)
 const rollOuts = recipeOf('rollOuts', 'roll-outs', true)
 const balancing = recipeOf('balancing', 'balancing', true)
+const ownCloses = recipeOf('ownCloses', 'own closes', true)
 const claims = recipeOf('claims', 'claims', true)
 
 /**
@@ -406,6 +407,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   rollOuts,
   balancing,
   claims,
+  ownCloses,
   jobs,
   slowWatchers,
   movedSessions,
