@@ -8,7 +8,8 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 export interface CleanupSession {
   /** When the session's current outage began, or undefined while it is connected. */
   readonly disconnectedAt: number | undefined
-  onState(listener: () => void): () => void
+  /** Missing if the session comes from another copy of the package, of release 0.6.0 or earlier. */
+  onState?(listener: () => void): () => void
 }
 
 export interface CleanupHooks {
@@ -35,7 +36,7 @@ export function untilCleanedUp(
     let timer: Timer | undefined
     const stop = (): void => {
       timer?.cancel()
-      unsubscribe()
+      unsubscribe?.()
     }
     const giveUp = (): void => {
       if (isBusy?.() === true) {
@@ -53,7 +54,7 @@ export function untilCleanedUp(
       const dueAt = Math.min(calledAt, disconnectedAt) + requestTimeoutMs
       timer = clock.setTimer(Math.max(0, dueAt - clock.now()), giveUp)
     }
-    const unsubscribe = session.onState(schedule)
+    const unsubscribe = session.onState?.(schedule)
     schedule()
     cleanup.then(stop, stop)
     cleanup.then(resolve, reject)
