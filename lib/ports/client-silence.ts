@@ -35,8 +35,11 @@ export const silenceMaxMsOf = (timeoutMs: number): number => Math.min(timeoutMs 
 export const waitingMaxMsOf = (timeoutMs: number, requestTimeoutMs: number): number =>
   Math.min(silenceMaxMsOf(timeoutMs), Math.max(1000, requestTimeoutMs / 2))
 
-/** How long a closing server waits for a client's accepted calls to be answered and received. */
-export const drainMaxMsOf = (timeoutMs: number): number => timeoutMs / 5
+/**
+ * How long a closing server waits for a client's accepted calls to be answered and received. The client chooses its
+ * session timeout, so the wait is limited to that of a default session.
+ */
+export const drainMaxMsOf = (timeoutMs: number): number => Math.min(timeoutMs / 5, 2000)
 
 /** The remaining session lease at which a client stops waiting for a slowly arriving message, and fails over. */
 export const failoverReserveMsOf = (timeoutMs: number): number => timeoutMs / 8

@@ -73,6 +73,17 @@ describe('a member that closes while it serves remote clients', () => {
     assert.ok(fleet.machines.some(({ coord }) => coord !== closing && coord?.member.role === 'leader'))
   })
 
+  test('waits two seconds for a client that stops reading, however long its session timeout is', async (fleet) => {
+    const stalled = fleet.connect<string>({ valueEncoding: 'utf8', sessionTimeoutMs: 120_000 })
+    await fleet.until(stalled.client.sync())
+    fleet.world.network.block(stalled.asked.name, stalled.process.name)
+    stalled.client.setData('/', '').catch(() => {})
+    await fleet.advance(20)
+    const since = fleet.now
+    await fleet.until(coordOf(stalled.asked).close({ timeoutMs: 60_000 }))
+    assert.ok(fleet.now - since >= 2000 && fleet.now - since < 2200, `closing took ${fleet.now - since} ms`)
+  })
+
   test('does not wait for an idle client', async (fleet) => {
     const remote = await connectTo(fleet, 'follower', '/n')
     await fleet.advance(2000)
