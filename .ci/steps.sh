@@ -41,7 +41,7 @@ steps_of() {
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
         --skip container-networks --skip certificate-checks --skip adapters/zookeeper/ --skip adapters/cli/
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
-        stores-of-releases /upgrade.test adapters/cli/restore
+        stores-of-releases /upgrade.test crash-handlers adapters/cli/restore
       real_time npm run test:package -- first-steps doc-examples
       real_time npm start
       ;;

@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path'
 import { readmePrograms, runTogether, withFreePorts } from '../../repo/docs/together.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
+import { crashHandlerSuite } from './crash-handlers.ts'
 import { type Command, Project } from './project.ts'
 import { binaryOf, commandOf, type Runtime, selectedRuntimes } from './runtimes.ts'
 import { shareFailsOver, storeIsExclusiveAndDurable } from './scenarios.ts'
@@ -80,6 +81,8 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
     assert.match(await project.run(command('file-store', 'try', directory)), /^COORD_STORE_LOCKED$/m)
     oldLock.close()
   })
+
+  crashHandlerSuite(runtime.kind, command)
 
   it('runs a member in a thread', () => project.check(command('thread', project.newDirectory())))
 
