@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Namespace } from 'socket.io'
+import { type DrainSignals, untilLimit } from '../../lib/api/closing/shutdown.ts'
 import { textOfError, warnOf } from '../../lib/api/events/emit.ts'
-import { type DrainSignals, untilLimit } from '../../lib/api/graceful-drain.ts'
 import { atMost } from '../../lib/api/waiting/at-most.ts'
 import { pushAll } from '../../lib/base/arrays.ts'
 import { callListener } from '../../lib/base/call-listener.ts'
@@ -127,7 +127,7 @@ export class Cluster {
     return !this.#stopping.signal.aborted && this.settings.context.state === 'connected'
   }
 
-  /** Whether closing the client must wait for what disconnect handlers have sent (api/graceful-drain.ts). */
+  /** Whether closing the client must wait for what disconnect handlers have sent (api/closing/graceful-drain.ts). */
   get isWorking(): boolean {
     return this.#isClosed && this.isConnected && (this.#outbox.hasUnpublished || !this.#requests.isIdle)
   }

@@ -1,5 +1,7 @@
 /** Makes calls count as running work, so that the graceful drain waits for them. */
-import { type DrainSignals, untilLimit, type Working } from './graceful-drain.ts'
+
+import type { Working } from './closing/graceful-drain.ts'
+import { type DrainSignals, untilLimit } from './closing/shutdown.ts'
 
 export class RunningCalls implements Working {
   readonly #handles: Set<AsyncDisposable>

@@ -1,6 +1,6 @@
 /** The handle that a consumer uses to complete or release a queue item that it has taken. */
 
-import { type DrainSignals, untilLimit } from '../../api/graceful-drain.ts'
+import { type DrainSignals, untilLimit } from '../../api/closing/shutdown.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
 import {
   checkWaitOptions,

@@ -6,8 +6,8 @@
  * tell. Such a run must get the time that `close()` promises to running work: the worker's grace period, or the
  * client's timeout.
  */
-import type { Clock } from '../ports/clock.ts'
-import { currentScope, inScope, type ScopedRun } from './work-scope.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { currentScope, inScope, type ScopedRun } from '../work-scope.ts'
 
 /** How long a call waits for its own run if closing has no grace period. */
 const ownRunWaitMs = 10_000
