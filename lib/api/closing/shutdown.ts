@@ -15,6 +15,7 @@
  */
 import { abortNow, onAbort, whenAborted } from '../../base/aborts.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { atMost } from '../waiting/at-most.ts'
 
 const phases = ['finish', 'stop', 'return', 'release', 'detach', 'depart'] as const
 type Phase = (typeof phases)[number]
@@ -44,7 +45,9 @@ export class Shutdown {
   onShortened: (() => void) | undefined
   /** Created lazily, because most namespaces are never closed. */
   readonly #ends: Partial<Record<Phase, AbortController>> = {}
+  readonly #timers: { readonly phase: Phase; readonly at: number; readonly timer: Timer }[] = []
   #startedAt = 0
+  #pausedMs = 0
   #timeoutAt = Number.POSITIVE_INFINITY
   #extensionMs = 0
   #isExtensible = false
@@ -68,6 +71,10 @@ export class Shutdown {
     return this.#isExtensible
   }
 
+  get pausedMs(): number {
+    return this.#pausedMs
+  }
+
   get isDrainScheduled(): boolean {
     return this.#isDrainScheduled
   }
@@ -85,9 +92,21 @@ export class Shutdown {
   /** Applies the timeout of a later call of `close`. */
   shorten(timeoutMs: number): void {
     this.#isExtensible = false
-    this.onShortened?.()
     this.#timeoutAt = Math.min(this.#timeoutAt, this.clock.now() + timeoutMs - this.#extensionMs)
     this.scheduleDrain(timeoutMs)
+    this.onShortened?.()
+  }
+
+  /** Postpones the drain and the deadline while `work` runs, by at most `limitMs`. */
+  async pause(limitMs: number, work: Promise<unknown>): Promise<void> {
+    if (this.endOf('release').aborted) return
+    const [pausedAt, timeoutAt, paused] = [this.clock.now(), this.#timeoutAt, this.#timers.splice(0)]
+    for (const { timer } of paused) timer.cancel()
+    this.#timeoutAt += limitMs
+    await atMost(this.clock, limitMs, this.until('release', work))
+    this.#pausedMs = this.clock.now() - pausedAt
+    this.#timeoutAt = Math.min(this.#timeoutAt, timeoutAt + this.#pausedMs)
+    for (const { phase, at } of paused) this.#schedule(phase, this.clock, at - pausedAt)
   }
 
   /**
@@ -122,6 +141,19 @@ export class Shutdown {
     return this.#controllerOf(phase).signal
   }
 
+  /** Resolves at the end of a phase. */
+  after(phase: Phase): Promise<void> {
+    return new Promise((resolve) => whenAborted(this.endOf(phase), resolve))
+  }
+
+  msUntil(phase: Phase): number {
+    const endsAt = this.#timers.reduce(
+      (first, next) => (next.phase === phase ? Math.min(first, next.at) : first),
+      this.deadline,
+    )
+    return Math.max(0, endsAt - this.clock.now())
+  }
+
   /** Waits for `work`, but not beyond the end of the phase. Never rejects. */
   until(phase: Phase, work: Promise<unknown> | undefined): Promise<void> {
     return untilLimit(work, this.endOf(phase))
@@ -148,6 +180,7 @@ export class Shutdown {
   #schedule(phase: Phase, timers: Pick<Clock, 'setTimer'>, ms: number): void {
     if (this.endOf(phase).aborted) return
     const timer = timers.setTimer(ms, () => this.end(phase))
+    this.#timers.push({ phase, at: this.clock.now() + ms, timer })
     onAbort(this.endOf(phase), () => timer.cancel())
   }
 

@@ -13,13 +13,11 @@ export interface CleanupSession {
 }
 
 export interface CleanupHooks {
-  /** Whether an application callback still runs. The wait outlasts it, or the caller could end the session beneath it. */
-  readonly isBusy?: () => boolean
+  /** Resolves when no application callback runs. The caller could otherwise end the session beneath a callback. */
+  readonly untilIdle?: () => Promise<void>
   /** Called if the wait ends before the cleanup. */
   readonly onGiveUp?: () => void
 }
-
-const busyPollMs = 100
 
 /**
  * Settles like `cleanup`, but resolves once the session is disconnected and `requestTimeoutMs` has passed. The time
@@ -29,30 +27,32 @@ export function untilCleanedUp(
   { clock, requestTimeoutMs }: { readonly clock: Clock; readonly requestTimeoutMs: number },
   session: CleanupSession,
   cleanup: Promise<void>,
-  { isBusy, onGiveUp }: CleanupHooks = {},
+  { untilIdle, onGiveUp }: CleanupHooks = {},
 ): Promise<void> {
   const calledAt = clock.now()
   return new Promise((resolve, reject) => {
     let timer: Timer | undefined
     const stop = (): void => {
       timer?.cancel()
+      timer = undefined
       unsubscribe?.()
     }
-    const giveUp = (): void => {
-      if (isBusy?.() === true) {
-        timer = clock.setTimer(busyPollMs, giveUp)
-        return
-      }
+    const giveUp = async (): Promise<void> => {
+      const due = timer
+      if (untilIdle !== undefined) await untilIdle()
+      // The cleanup has ended, or the session's state has changed.
+      if (timer !== due) return
       stop()
       onGiveUp?.()
       resolve()
     }
     const schedule = (): void => {
       timer?.cancel()
+      timer = undefined
       const { disconnectedAt } = session
       if (disconnectedAt === undefined) return
       const dueAt = Math.min(calledAt, disconnectedAt) + requestTimeoutMs
-      timer = clock.setTimer(Math.max(0, dueAt - clock.now()), giveUp)
+      timer = clock.setTimer(Math.max(0, dueAt - clock.now()), () => void giveUp())
     }
     const unsubscribe = session.onState?.(schedule)
     schedule()

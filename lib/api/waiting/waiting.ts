@@ -85,6 +85,11 @@ export class PromiseQueue {
     })
   }
 
+  /** Waits until the condition holds. It is checked now, and whenever the queue resolves. */
+  async until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.wait()
+  }
+
   /** Resolves the oldest waiter. */
   resolveFirst(): void {
     const [first] = this.#waiting

@@ -161,11 +161,12 @@ export class JobPlanner extends Planner {
   #noteDeath(
     name: string,
     { run, item }: Job,
-    { attempt, failures: before, name: by, token }: Assignment,
+    { attempt, failures: before, name: by, token, excused }: Assignment,
   ): readonly Operation[] {
     // Do not record a failure if the job was cancelled. In that case its nodes are missing, or the job node was created
     // after the assignment and belongs to a new job with the same id.
     if (run === undefined || item === undefined || item.czxid > token) return []
+    if (excused === true) return []
     const failures = before + 1
     const error = describeCrash(by, attempt)
     const record: RunRecord = {

@@ -8,9 +8,8 @@
  * 3. `finish`: upload the rest of the log, mark the lease record as closed, and delete garbage.
  * 4. The member closes its connections.
  */
-import { sleep } from '../../base/sleep.ts'
 import type { Peer } from '../../core/peer.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
 import type { LeaseLoop } from './lease-loop.ts'
 
 /** The time for removing a member from the configuration. It allows for an election and several changes. */
@@ -20,25 +19,25 @@ const extraMs = 30_000
 const reservedMs = { lease: 2000, connections: 1000 }
 /** The limit of each phase without which usually nothing is lost, so that an outage does not hold up a deploy. */
 const optionalMs = 4000
-const pollMs = 250
 
-export class Shutdown {
+/** The `timeoutMs` of `close()` (api/closing/shutdown.ts), which a second call can shorten. */
+export interface CloseTimeout {
+  readonly deadline: number
+  readonly isExtensible?: boolean
+  onShortened?: (() => void) | undefined
+}
+
+export class ReplicaShutdown {
   readonly #lease: LeaseLoop
   readonly #clock: Clock
-  readonly #timeoutAt: () => number
-  #mayExtend = (): boolean => false
+  readonly #timeout: CloseTimeout
+  #wasExtensible = false
   #progressAt = Number.NEGATIVE_INFINITY
 
-  /** `timeoutAt` returns the end of `timeoutMs`, which a second call of `close()` can bring forward. */
-  constructor(lease: LeaseLoop, clock: Clock, timeoutAt: () => number) {
+  constructor(lease: LeaseLoop, clock: Clock, timeout: CloseTimeout) {
     this.#lease = lease
     this.#clock = clock
-    this.#timeoutAt = timeoutAt
-  }
-
-  /** Lets the progress of uploads postpone the deadline while the condition holds. */
-  extendWhile(condition: () => boolean): void {
-    this.#mayExtend = condition
+    this.#timeout = timeout
   }
 
   /**
@@ -77,8 +76,11 @@ export class Shutdown {
 
   #deadline(): number {
     const { archiver } = this.#lease.archive
-    if (archiver !== undefined && this.#mayExtend()) this.#progressAt = archiver.progress.at
-    return Math.max(this.#timeoutAt(), this.#progressAt) + extraMs
+    const { deadline, isExtensible = false } = this.#timeout
+    // The progress until the timeout was shortened still counts.
+    if (archiver !== undefined && (isExtensible || this.#wasExtensible)) this.#progressAt = archiver.progress.at
+    this.#wasExtensible = isExtensible
+    return Math.max(deadline, this.#progressAt) + extraMs
   }
 
   /** Runs a phase with a signal that aborts after `limitMs`, or when only `laterMs` remain for later phases. */
@@ -87,15 +89,18 @@ export class Shutdown {
     const limitAt = this.#clock.now() + limitMs
     const remainingMs = (): number =>
       Math.min(limitAt, this.#deadline() - reservedMs.connections - laterMs) - this.#clock.now()
-    const watch = async (): Promise<void> => {
-      while (!limit.signal.aborted && remainingMs() >= 1)
-        await sleep(this.#clock, Math.min(pollMs, remainingMs()), limit.signal)
-      limit.abort()
+    let timer: Timer | undefined
+    const schedule = (): void => {
+      timer?.cancel()
+      if (remainingMs() < 1) limit.abort()
+      else if (!limit.signal.aborted) timer = this.#clock.setTimer(remainingMs(), schedule)
     }
-    void watch()
+    this.#timeout.onShortened = schedule
+    schedule()
     try {
       return await phase(limit.signal)
     } finally {
+      timer?.cancel()
       limit.abort()
     }
   }

@@ -12,6 +12,26 @@ describe('a clean stop with an archive @slow', () => {
     assert.deepEqual([next.coord.member.predecessor?.ending, replica.warnings], ['closed', []])
   }
 
+  it("keeps the last writes if the process exits as soon as a job's own close() resolves", async () => {
+    await using replicas = new ArchivedReplicas()
+    const replica = await replicas.join()
+    const { coord } = replica
+    await replicas.until(coord.jobs('restart').submit(1))
+    await confirm(replicas, replica, '/first')
+    replicas.faultOf = (_, call) => (call === 'put' ? { requestMs: 1800 } : undefined)
+    await replicas.until(
+      new Promise((resolve) => {
+        void coord.jobs('restart').work(async () => {
+          await coord.create('/last', 1)
+          await coord.close()
+          resolve(replicas.crash(replica))
+        })
+      }),
+    )
+    heal(replicas)
+    assert.ok(await has(replicas, await replicas.join(), '/last'))
+  })
+
   it('does not wait for the deletion of earlier ensembles', async () => {
     await using replicas = new ArchivedReplicas()
     const first = await replicas.join()

@@ -140,6 +140,28 @@ describe('a member in a worker thread', () => {
     }
   })
 
+  it("has left the ensemble when a job's own leave() resolves", async () => {
+    const ports = await freePorts(2)
+    const options = { peers: ports.map((port) => `ws://127.0.0.1:${port}`), sessionTimeoutMs: 60_000 }
+    const join = (index: number) =>
+      joinEnsemble({ ...options, name: `m${index}`, listen: { port: ports[index]! }, thread: index > 0 })
+    const [staying, leaving] = await Promise.all([join(0), join(1)])
+    try {
+      await staying.jobs('scale-down').submit(new Uint8Array())
+      const names = await new Promise((resolve) => {
+        void leaving.jobs('scale-down').work(async () => {
+          await leaving.leave({ timeoutMs: 5_000 })
+          await staying.sync()
+          resolve(staying.member.members.map(({ name }) => name))
+        })
+      })
+      assert.deepEqual(names, ['m0'])
+    } finally {
+      await leaving.close()
+      await staying.close()
+    }
+  })
+
   it('serves remote clients from its thread', async () => {
     using folder = new TempFolder()
     const module = folder.at('coord-options.mjs')
