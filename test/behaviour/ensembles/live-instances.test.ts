@@ -13,8 +13,8 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
     before(() => setWarningHandler(() => {}))
     after(() => setWarningHandler(undefined))
 
-    async function start() {
-      const options = { size: 3, voters: 3, durable: true, networkDelayMs: { min: 1, max: 3 } } as const
+    async function start(readOnly = false) {
+      const options = { size: 3, voters: 3, durable: true, readOnly, networkDelayMs: { min: 1, max: 3 } } as const
       const ensemble = await TestEnsemble.create(options, { sessionFactoryFor })
       const [, , caller] = ensemble.coords
       const provider = await ensemble.join({ name: 'orders' })
@@ -89,6 +89,49 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
       await scene.outage(15_000)
       await ensemble.advance(2000)
       assert.deepEqual([scene.events, provider.state], [['left'], 'connected'])
+    })
+
+    for (const readOnly of [false, true])
+      it(`does not meet its old nodes once it is ready${readOnly ? ', with readOnly' : ''}`, async () => {
+        await using scene = await start(readOnly)
+        const { ensemble, provider } = scene
+        const create = () => codeOf(provider.create('/own', undefined, { mode: 'ephemeral' }))
+        await ensemble.until(create())
+        let outcomes: Promise<unknown> | undefined
+        await scene.outage(15_000, () => {
+          outcomes = provider.ready().then(() => Promise.all([provider.exists('/own'), create()]))
+        })
+        assert.deepEqual(await ensemble.until(outcomes!), [undefined, 'done'])
+        await ensemble.advance(15_000)
+        assert.notEqual(await ensemble.until(provider.exists('/own')), undefined)
+        assert.deepEqual(scene.events, [])
+      })
+
+    it('keeps the order, the watches, the signals and the timeouts of the calls that wait for its move', async () => {
+      await using scene = await start()
+      const { ensemble, provider } = scene
+      const log: string[] = []
+      const note = (name: string, call: Promise<unknown>) =>
+        void call.then(
+          () => log.push(name),
+          (error) => log.push(`${name} ${error.code}`),
+        )
+      const removed = () => log.push('removed watch')
+      await ensemble.until(provider.create('/x').then(() => provider.getData('/x', { watch: removed })))
+      await scene.outage(15_000, async () => {
+        note('late', provider.create('/late'))
+        await ensemble.advance(10_100)
+        const controller = new AbortController()
+        note('aborted', provider.create('/aborted', undefined, { signal: controller.signal }))
+        controller.abort()
+        note('get', provider.getData('/x', { watch: () => log.push('event') }))
+        note('remove', provider.removeWatches('/x', 'data', removed))
+        note('set', provider.setData('/x', undefined))
+        note('auth', provider.addAuth('digest', 'ann:secret'))
+      })
+      await ensemble.advance(3000)
+      assert.deepEqual(log, ['late COORD_NO_QUORUM', 'aborted ABORT_ERR', 'get', 'remove', 'event', 'set', 'auth'])
+      for (const path of ['/late', '/aborted']) assert.equal(await ensemble.until(provider.exists(path)), undefined)
     })
 
     it('does not block an ephemeral node that the application creates again meanwhile', async () => {

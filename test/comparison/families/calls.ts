@@ -26,12 +26,12 @@ async function callAll(
   deployment: Deployment,
   disruption: Disruption,
   atMs: number,
-  adapt = (client: Client) => client,
+  { adapt = (client: Client) => client, skipped = /^$/ } = {},
 ): Promise<Outcome> {
   const { ensemble, client, coord, remote } = deployment
   const opening = [...rows]
     // That zxid never arrives, so the call would delay all later calls of the session.
-    .filter(([name]) => name !== 'Client.awaitZxid')
+    .filter(([name]) => name !== 'Client.awaitZxid' && !skipped.test(name))
     .filter(([name]) => remote === undefined || !name.startsWith('Coord.'))
     .map(async ([name, { open, call }]) => {
       const handle = await open(adapt(client.namespace(`/${name}`)), coord)
@@ -84,6 +84,18 @@ export function* scenarios(): Iterable<Scenario> {
         },
       }
 
+  // Without a lock or a running callback, only the registrations delay the end of a lost session.
+  const skipped = /^(?:Lock|MultiLock|Election|Schedule|QueueItem|TaskRun|JobRun|Worker)\.|^Client\.close/
+  for (const { name, mode, disruption } of disruptedModes.filter(({ name }) => /long outage|lost/.test(name)))
+    for (const share of [0.5, 0.9])
+      yield {
+        name: `${name} | ${share * 100} % in, holding nothing`,
+        async run(api, { seed }) {
+          await using deployment = await deploy(api, seed, mode)
+          return await callAll(deployment, disruption, disruption.ms * share, { skipped })
+        },
+      }
+
   for (const release of releases.slice(-2))
     for (const name of ['leader crash', 'long outage'] as const)
       yield {
@@ -92,7 +104,9 @@ export function* scenarios(): Iterable<Scenario> {
         async run({ recipes }, { seed, load }) {
           await using deployment = await deploy(await load(release), seed, 'embedded')
           const disruption = disruptions[name]
-          return await callAll(deployment, disruption, disruption.ms + 3000, (client) => withRecipes(client, recipes))
+          return await callAll(deployment, disruption, disruption.ms + 3000, {
+            adapt: (client) => withRecipes(client, recipes),
+          })
         },
       }
 }
