@@ -41,8 +41,10 @@ const [ran, failed] = [new Set<string>(), new Set<string>()]
 const acceptedCounts = new Map(accepted.map((entry) => [entry, 0]))
 
 /** The list describes the next release, so it excuses no earlier one. */
-function accept(line: string): boolean {
-  const entry = releases.includes(values.build) ? undefined : accepted.find((each) => each.line.test(line))
+function accept(line: string, baseline: string): boolean {
+  const entry = releases.includes(values.build)
+    ? undefined
+    : accepted.find((each) => (each.against ?? baseline) === baseline && each.line.test(line))
   if (entry !== undefined) acceptedCounts.set(entry, (acceptedCounts.get(entry) ?? 0) + 1)
   return entry !== undefined
 }
@@ -63,7 +65,7 @@ async function compare(family: string, baseline: string): Promise<void> {
     const [before, after] = [await runBefore(0), await runAfter(0)]
     if (values.print) console.log(JSON.stringify({ title, baseline, before, after }))
     const changes = changesBetween(before, after)
-    const suspects = changes.filter((change) => isRegression(change) && !accept(lineOf(change)))
+    const suspects = changes.filter((change) => isRegression(change) && !accept(lineOf(change), baseline))
     const lines = (values.exact ? changes : await confirm(suspects, runBefore, runAfter)).map(lineOf)
     // A scenario that throws on both builds compares nothing.
     const ending = after.results?.['scenario']
