@@ -17,7 +17,7 @@ import type { Api } from './scenario.ts'
 /** The wall-clock time at which every test ensemble starts. */
 const virtualEpoch = Date.UTC(2026, 0, 1)
 
-let active: RemoteClients | undefined
+const active: RemoteClients[] = []
 
 class VirtualSocket extends Duplex {
   readonly remoteAddress = '127.0.0.1'
@@ -64,7 +64,7 @@ export class RemoteClients implements Disposable {
     this.#api = api
     this.ensemble = ensemble
     this.random = new Random(ensemble.seed, 'remote clients')
-    active = this
+    active.unshift(this)
   }
 
   /** Connects a client to `first`. The client knows all members, and can move to them. */
@@ -100,7 +100,7 @@ export class RemoteClients implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    active = undefined
+    active.length = 0
   }
 }
 
@@ -110,14 +110,14 @@ function replace<A extends unknown[]>(
   virtual: (clients: RemoteClients, ...args: A) => unknown,
 ): void {
   const real = Reflect.get(owner, name).bind(owner)
-  Reflect.set(owner, name, (...args: A) => (active === undefined ? real(...args) : virtual(active, ...args)))
+  Reflect.set(owner, name, (...args: A) => (active[0] === undefined ? real(...args) : virtual(active[0], ...args)))
 }
 
 const cleared = new WeakSet<object>()
 
-function setTimer({ ensemble }: RemoteClients, callback: () => void, ms: number): object {
+function setTimer({ ensemble }: RemoteClients, fire: () => void, ms: number): object {
   const timer = { ref: () => timer, unref: () => timer }
-  void ensemble.sleep(ms).then(() => cleared.has(timer) || callback())
+  void ensemble.sleep(ms).then(() => cleared.has(timer) || fire())
   return timer
 }
 

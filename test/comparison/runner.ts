@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { installed } from '../released/build.ts'
-import type { Api, Family, Outcome, Scenario } from './scenario.ts'
+import { type Api, deliberateCrash, type Family, type Outcome, type Scenario } from './scenario.ts'
 
 export interface Request {
   readonly name: string
@@ -47,7 +47,6 @@ async function run({ name, seed }: Request): Promise<Outcome> {
   }
 }
 
-// A scenario that crashes on purpose rejects with a symbol.
-process.on('unhandledRejection', (reason) => (hasUnhandledRejection ||= typeof reason !== 'symbol'))
+process.on('unhandledRejection', (reason) => (hasUnhandledRejection ||= Object(reason).message !== deliberateCrash))
 process.on('message', (request: Request) => void run(request).then((outcome) => process.send?.(outcome)))
 process.on('disconnect', () => process.exit())

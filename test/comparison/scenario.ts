@@ -33,7 +33,7 @@ export interface RunContext {
   /** The codes of the warnings so far. */
   readonly warnings: ReadonlySet<string>
   /** Loads a second copy of the package. */
-  load(release: string): Promise<Api>
+  readonly load: (release: string) => Promise<Api>
 }
 
 export interface Scenario {
@@ -45,6 +45,9 @@ export interface Scenario {
 
 /** Lists the scenarios of a family. A family that generates its applications uses one seed for each. */
 export type Family = (seeds: readonly number[]) => Iterable<Scenario>
+
+/** The message of an error that a scenario leaves unhandled on purpose. */
+export const deliberateCrash = 'a deliberate crash'
 
 /** Describes how a call has ended, for `Outcome.results`. */
 export const resultOf = (call: () => unknown): Promise<string> =>

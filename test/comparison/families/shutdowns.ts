@@ -1,7 +1,7 @@
 /** One of three members holds a lock, runs some work and shuts down. A second member waits to take both over. */
 import { setImmediate } from 'node:timers/promises'
 import type { Client, Coord } from '../../../lib/index.ts'
-import type { Api, Outcome, Scenario } from '../scenario.ts'
+import { type Api, deliberateCrash, type Outcome, type Scenario } from '../scenario.ts'
 
 type Close = () => Promise<void>
 
@@ -23,7 +23,7 @@ const callers: Record<string, Caller> = {
   'crash handler': {
     call(close, after) {
       process.once('unhandledRejection', () => void awaiting(close, after))
-      void Promise.reject(Symbol('a crash'))
+      void Promise.reject(new Error(deliberateCrash))
     },
   },
   '.then': { call: (close, after) => void close().then(after) },
@@ -228,9 +228,9 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
 export function* scenarios(): Iterable<Scenario> {
   let count = 0
   for (const hasQuorum of [true, false])
-    for (const target in targets)
-      for (const caller in callers)
-        for (const work in works)
+    for (const target of Object.keys(targets))
+      for (const caller of Object.keys(callers))
+        for (const work of Object.keys(works))
           for (const exits of [true, false]) {
             const shutdown = { target, caller, work, exits, hasQuorum }
             if (!isDistinct(shutdown)) continue
