@@ -22,18 +22,26 @@ describe('a test ensemble @slow', () => {
   for (const ending of ['crashed', 'crashed silently', 'closed'])
     it(`does not keep the members that have ${ending}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, durable: true })
-      const restart = async (): Promise<WeakRef<object>> => {
-        const coord = await ensemble.restart(ensemble.coords[0])
-        const member = new WeakRef(ensemble.members()[0] as object)
+      // The ensemble keeps its first coords, so only later members are collectable.
+      const members: WeakRef<object>[] = []
+      const restart = async (index: 0 | 1 | 2): Promise<void> => {
+        const coord = await ensemble.restart(ensemble.coords[index])
+        members.push(
+          ...ensemble
+            .members()
+            .slice(0, index + 1)
+            .map((member) => new WeakRef(member)),
+        )
         await ensemble.until(useRecipes(coord))
         await ensemble.advance(1000)
         if (ending === 'closed') await ensemble.until(coord.close())
         ensemble.crash(coord, { silently: ending === 'crashed silently' })
         await ensemble.advance(15_000)
-        return member
+        await ensemble.restart(coord)
       }
-      const members = [await restart(), await restart()]
-      await restart()
+      for (const index of [0, 1, 2] as const) await restart(index)
+      for (const coord of ensemble.coords) await ensemble.restart(coord)
+      await ensemble.advance(15_000)
       await memoryHeld()
       assert.equal(members.filter((member) => member.deref() !== undefined).length, 0)
     })
