@@ -161,6 +161,15 @@ export function decodeForeign<V>(
   return decodeValue(codec, own, path, root)
 }
 
+/** Like `decodeForeign`, for a value that may live long, and must therefore not keep a pooled block alive. */
+export function decodeLasting<V>(codec: ValueCodec<V>, bytes: Uint8Array | undefined, path: string): V | undefined {
+  return decodeValue(
+    codec,
+    copyingCodecs.has(codec as ValueCodec<unknown>) ? bytes : bytes && new Uint8Array(bytes),
+    path,
+  )
+}
+
 /**
  * Whether the path is a system node that the ensemble maintains, such as the configuration or quota usage. System nodes
  * contain plain text.
