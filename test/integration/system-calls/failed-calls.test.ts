@@ -11,13 +11,14 @@ const { RUNS = 40, START = 1, ONLY = '', FAULT } = process.env
 const regressions: Readonly<Record<ScenarioName, Readonly<Record<string, string>>>> = {
   file: {
     'a used-up quota is named': 'first-start create d/* 1 EDQUOT',
-    'a failed fstat leaks no descriptor of the directory': 'first-start stat d 1 EIO',
+    'a failed fstat leaks no descriptor of the directory': 'first-start stat d 2 EIO',
+    'a failed fstat leaks no descriptor of a segment': 'first-start stat d/journal-* 2 EIO',
   },
   'file-busy-pool': {},
   level: {
     'a log that cannot be read is kept': 'restart read d/*.log 1 EIO',
     'a log that cannot be opened is kept': 'restart open d/*.log 1 EACCES',
-    'a failed check for CURRENT starts no new database': 'restart stat d/CURRENT 1 EIO',
+    'a failed check for CURRENT starts no new database': 'restart stat d/CURRENT 2 EIO',
     'a rename of CURRENT that reports an error is undone': 'restart rename d/*.dbtmp 1 EIO after',
     'a failed first commit is not called damage': 'first-start write d/*.log 1 ENOSPC',
   },
@@ -39,7 +40,7 @@ const regressions: Readonly<Record<ScenarioName, Readonly<Record<string, string>
   'cli-running': { 'a failed cleanup does not end the application': 'backup unlink tmp/* 1 EIO fail 60000' },
   'cli-store-file': {},
   'cli-store-level': {
-    'a failed read of the copy leaves no incomplete backup': 'backup read tmp/*.log 1 EIO',
+    'a failed read of the copy leaves no incomplete backup': 'backup open tmp/*.log 1 EIO',
     'the error of a copy that does not open is named': 'backup create tmp/*/LOCK 1 EMFILE fail 60000',
   },
   'restore-file': {},
@@ -67,7 +68,8 @@ describe('a failed system call', () => {
       })
 
     if (FAULT === undefined)
-      it(`in ${scenario}: a sample of faults does no harm`, () => {
+      it(`in ${scenario}: a sample of faults does no harm`, function () {
+        this.timeout(this.timeout() * Math.ceil(Number(RUNS) / 40))
         const { sites, calls } = sweep.survey(scenario)
         const chosen = sites.filter(({ phase, op, glob }) => new RegExp(ONLY).test(`${phase} ${op} ${glob}`))
         const faults = sample(chosen, Number(RUNS), Number(START))
