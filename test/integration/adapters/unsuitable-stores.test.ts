@@ -2,10 +2,13 @@ import assert from 'node:assert/strict'
 import { ClassicLevel } from 'classic-level'
 import { MemoryLevel } from 'memory-level'
 import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
+import type { Coord } from '../../../lib/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { createTestEnsemble, memoryStorage } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { uncaughtDuring } from '../../support/uncaught.ts'
+import { until } from '../../support/until.ts'
 
 describe('a store that a member would not write to', () => {
   it('causes a warning if its database is on disk', async () => {
@@ -43,7 +46,7 @@ describe('a store that a member would not write to', () => {
 })
 
 describe('a broken custom store', () => {
-  const join = (broken: object): Promise<unknown> =>
+  const join = (broken: object): Promise<Coord> =>
     joinEnsemble({
       storage: {
         durable: true,
@@ -61,6 +64,25 @@ describe('a broken custom store', () => {
       message: /first commit .* no such table/,
       cause,
     })
+  })
+
+  it('does not end the process if it fails, and then cannot be closed', async () => {
+    let [isFailing, isClosed] = [false, false]
+    const coord = await join({
+      commit: async () => assert.ok(!isFailing, 'the connection is lost'),
+      close: async () => {
+        isClosed = true
+        throw new Error('not connected')
+      },
+    })
+    coord.member.on('warning', () => {})
+    const uncaught = await uncaughtDuring(0, async () => {
+      isFailing = true
+      await assert.rejects(coord.create('/a'))
+      await until('the member closes its store', () => isClosed)
+      await new Promise(setImmediate)
+    })
+    assert.deepEqual(uncaught, [])
   })
 
   it('is reported if open() resolves with the wrong shape', async () => {
