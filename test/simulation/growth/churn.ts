@@ -12,6 +12,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { overFrames } from '../../behaviour/modes/over-frames.ts'
 import { overThread } from '../../behaviour/modes/over-thread.ts'
+import { smallBuffers } from './small-buffers.ts'
 
 const collectGarbage = globalThis.gc as () => void
 
@@ -29,13 +30,11 @@ const roundsMax = 28
 /** Longer than job results are kept, plus two runs of the reaper. */
 const expiryMs = 200_000
 
-/** Small enough for one round to fill the bounded buffers. Slow pings make idle virtual time cheap. */
+/** Slow pings make idle virtual time cheap. */
 const limits = {
-  ...defaultLimits,
+  ...smallBuffers,
   timing: { ...defaultLimits.timing, pingIntervalMs: 10_000, syncLimitMs: 40_000 },
   link: { ...defaultLimits.link, silenceMaxMs: 40_000 },
-  tail: { entries: 20, bytes: 0x1_0000 },
-  session: { ...defaultLimits.session, window: { changes: 20, bytes: 0x1_0000 } },
 }
 
 /** Each member has one server for all of its remote clients. */
