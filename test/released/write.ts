@@ -2,10 +2,6 @@
  * Writes a release's stores, archive, snapshot file and lease record, which later releases must be able to open: `npx tsx
  * test/released/write.ts 0.2.0-alpha.1`. Each store comes from a killed process. Files are compressed individually,
  * because most of a log segment is empty.
- *
- * Until the machine reboots, TTLs in a store keep running, so the fixture would change with time. To use it on the same
- * machine, run this command under `unshare --mount`, with a file that contains another UUID bind-mounted over
- * /proc/sys/kernel/random/boot_id.
  */
 
 import { fork } from 'node:child_process'

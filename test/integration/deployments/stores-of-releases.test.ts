@@ -81,6 +81,12 @@ async function recipesGoOn(coord: Coord, release: string): Promise<void> {
 
 for (const release of releases) {
   describe(`data written by release ${release}`, () => {
+    // TTLs keep running until the machine that wrote a store reboots, and that may be this machine.
+    beforeEach(
+      () => void mock.method(SystemClock.prototype, 'sinceBoot', () => ({ id: 'a later boot', ms: performance.now() })),
+    )
+    afterEach(() => mock.reset())
+
     for (const kind of storesOf(release))
       it(`is intact and usable after the ${kind} store is opened and reopened`, async function () {
         if (kind === 'share' && process.platform !== 'linux') this.skip()
