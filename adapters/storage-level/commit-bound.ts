@@ -19,13 +19,14 @@ import { prefixOf } from './directory.ts'
 import { boundKey } from './layout.ts'
 import type { Level } from './recover.ts'
 
-const delayMs = 50
+const delayMs = 100
 
 export class CommitBound {
   readonly #path: string
   readonly #token: Uint8Array
   /** The identity of the file, once this object has written it. */
   #identity: string | undefined
+  #file: FileHandle | undefined
   #commits = 0n
   #timer: NodeJS.Timeout | undefined
   #writing: Promise<void> = Promise.resolve()
@@ -52,10 +53,12 @@ export class CommitBound {
     this.#timer ??= setTimeout(() => this.#startWrite(), delayMs).unref()
   }
 
-  /** Writes the latest bound now. Never rejects. */
-  flush(): Promise<void> {
+  /** Writes the latest bound now, and closes the file until the next write. Never rejects. */
+  async flush(): Promise<void> {
     if (this.#timer !== undefined) this.#startWrite()
-    return this.#writing
+    await this.#writing
+    await this.#file?.close().catch(() => {})
+    this.#file = undefined
   }
 
   #startWrite(): void {
@@ -66,12 +69,9 @@ export class CommitBound {
 
   async #write(): Promise<void> {
     // Only the first write creates the file, because the directory may have been replaced since.
-    await using file = await open(
-      this.#path,
-      constants.O_WRONLY | (this.#identity === undefined ? constants.O_CREAT : 0),
-    )
-    this.#identity ??= await identityOf(file)
-    await file.write(this.#encode(this.#commits, this.#identity))
+    this.#file ??= await open(this.#path, constants.O_WRONLY | (this.#identity === undefined ? constants.O_CREAT : 0))
+    this.#identity ??= await identityOf(this.#file)
+    await this.#file.write(this.#encode(this.#commits, this.#identity), 0, 12, 0)
   }
 
   async #read(): Promise<bigint> {
