@@ -14,12 +14,13 @@ import { currentScope, inScope, type QueuedRun, type WorkScope } from '../../api
 import { isBudgetError } from '../../base/budget-error.ts'
 import { isOutage, type RecipeContext, type Stat } from './context.ts'
 import { parentOf } from './paths.ts'
-import { warnOfFullQueue } from './stall-warnings.ts'
+import { warnOfFullQueue, warnOfStoppedQueue } from './stall-warnings.ts'
 import { backOff, Limiter, untilAborted } from './waiting.ts'
 
 /** How long a run waits for a queue from which nothing leaves. */
 const patienceMs = { otherQueue: 300_000, ownQueue: 30_000 } as const
 const warnAfterMs = 10_000
+const warnProducerAfterMs = 300_000
 /** The members count dead letters as a backlog, and do not know a queue of tasks, so the client measures too. */
 const shortQueueBytes = backlog.bytes / 4
 
@@ -38,12 +39,25 @@ export function addToQueue<T>(
   write: Write<T>,
 ): Promise<T> {
   const scope = currentScope()
-  if (scope?.isActive !== true || scope.run?.queuePath === undefined) return write(signal)
+  if (scope?.isActive !== true || scope.run?.queuePath === undefined) {
+    const written = write(signal)
+    written.catch((error: unknown) => warnIfStopped(context, folder, error))
+    return written
+  }
   const run = scope.run as QueuedRun
   const feeds = feedsOf.get(run) ?? new Map<string, Feed>()
   const feed = feeds.get(folder) ?? new Feed(run, folder)
   feedsOf.set(run, feeds.set(folder, feed))
   return feed.add({ context, scope, bytes: bytes + backlog.bytesPerNode, signal, write })
+}
+
+/** Other producers get their rejection at once. They may retry it for ever, so a queue that stands still warns. */
+async function warnIfStopped(context: RecipeContext, folder: string, error: unknown): Promise<void> {
+  if (!isBudgetError(error)) return
+  const stat = await context.session.exists(folder).catch(() => undefined)
+  // The separate key leaves the runs their full patience.
+  if (FullQueues.of(context).measureStandstill(`producers ${folder}`, stat) >= warnProducerAfterMs)
+    warnOfStoppedQueue(context, parentOf(folder), error)
 }
 
 interface Item<T> {

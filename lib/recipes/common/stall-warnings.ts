@@ -11,6 +11,11 @@ export function warnOfFullQueue(context: RecipeContext, queue: string, target: s
   warnOnce('COORD_WARN_RETRYING', context, `room ${target}`, description, textOfError(rejection))
 }
 
+export function warnOfStoppedQueue(context: RecipeContext, queue: string, rejection: unknown): void {
+  const description = `${queue} keeps rejecting new items, and nothing leaves it. Start workers for the queues that hold the data, delete data or raise the limit`
+  warnOnce('COORD_WARN_RETRYING', context, `room ${queue}`, description, textOfError(rejection))
+}
+
 /**
  * Warns if a budget rejects a write while a queue item is held, and the item is then released or stays held. A consumer
  * has no callback that would identify its writes, so every write of the process counts. Call the result when the hold ends.

@@ -98,6 +98,17 @@ describe('back-pressure @slow', () => {
     assert.equal(runs, 2 * accepted)
   })
 
+  it('warns a producer that retries for five minutes while nothing leaves its queue', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const queue = ensemble.coords[0].queue('/orders')
+    for (let tries = 0; tries < 3; tries++) {
+      assert.deepEqual(warnings, [])
+      await ensemble.until(fill(() => queue.put(value)))
+      await ensemble.advance(151_000)
+    }
+    assert.match(warnings.join(), /^\/orders keeps rejecting new items.*Start workers/)
+  })
+
   for (const [ending, count] of [
     ['release', 1],
     ['hold', 1],
