@@ -17,6 +17,28 @@ export const accepted: readonly Accepted[] = [
     reason: "A run's own leave() tries to give up its seat before it resolves, within the time for leaving.",
   },
   {
+    line: /^pipelines \| .* \| COORD_WARN_(RETRYING|LONG_RUN):/,
+    reason:
+      'Work that a budget holds up warns, even if it catches the rejection. A run that waits for room keeps its slot.',
+  },
+  {
+    line: /^pipelines \| .* > .* \| rejects unrelated writes:/,
+    reason: 'A run that waits takes room as soon as there is any, so its follow-ups can reach into the reserve.',
+  },
+  {
+    line: /^pipelines \| .* > ×\d{3,} .* > .*receipt.* \| (repeated runs|finishes):/,
+    reason:
+      'A waiting fan-out refills its queue at once, so thousands of small follow-ups keep the reserve spent for longer. Their other writes are rejected meanwhile, but no item is done twice.',
+  },
+  {
+    line: /^pipelines \| .* > ×\d{2,} \w+ of \d+K, same queue.* \| finishes:/,
+    reason: "A large fan-out to the run's own queue waits 30 s before it uses the reserve, instead of starting again.",
+  },
+  {
+    line: /^pipelines \| .* \| share \| .* \| COORD_WARN_(EVENT_LOOP_BLOCKED|STILL_WAITING):/,
+    reason: 'These pipelines run on the real clock, so a busy machine causes these warnings.',
+  },
+  {
     against: '0.6.0',
     line: /^shutdowns \| .* \| (\.then|await|wrapped await) \| .* \| (COORD_WARN_\w+|resolves[^:]*|exits before the signal aborts|\w+ passes on):/,
     reason: "A run's own close() resolves before the run is stopped. A restart job would otherwise stop every process.",

@@ -1,12 +1,14 @@
-/** Generated pipelines whose backlog fills a small memory budget, beside a service with small, unrelated writes. */
+/** Generated pipelines whose backlog fills a small budget, beside a service with small, unrelated writes. */
 import type { CoordError, Held, JobRun, Queue } from '../../../lib/index.ts'
 import { describePipeline, type Pipeline, pipelineOf, type Stage } from '../pipeline-generator.ts'
+import { type Site, sites } from '../pipeline-sites.ts'
 import type { Api, Outcome, RunContext, Scenario } from '../scenario.ts'
 
 const minute = 60_000
-/** A pipeline has stalled if it finishes no new item for this long. */
-const patienceMs = 10 * minute
-const sampleSeeds = [1, 2, 3]
+const sampleSeeds = [65, 68, 77]
+/** Pipelines that are short enough for the real clock. */
+const shareSeeds = [7, 41, 52, 65, 68, 90]
+const otherSites = ['three members', 'remote', 'disk'] as const
 
 const isRejection = (error: unknown): boolean => (error as CoordError).code === 'COORD_QUOTA_EXCEEDED'
 
@@ -14,12 +16,13 @@ async function runPipeline(
   api: Api,
   { seed, warnings }: RunContext,
   { budget, source, roots, stages }: Pipeline,
+  siteName: keyof typeof sites,
 ): Promise<Outcome> {
-  await using ensemble = await api.createTestEnsemble({ size: 1, seed, valueEncoding: 'json', memoryBudget: budget })
-  const [coord] = ensemble.coords
+  await using site: Site = await sites[siteName](api, seed, budget)
+  const { client: coord, clock, patienceMs } = site
   const bodies = stages.map(({ bytes }) => 'x'.repeat(bytes))
   const [started, done, errors] = [new Set<string>(), new Set<string>(), new Set<string>()]
-  let [starts, duplicates, failures, progressAt, isOver] = [0, 0, 0, 0, false]
+  let [starts, duplicates, failures, progressAt, isOver] = [0, 0, 0, clock.now, false]
 
   const itemOf = (index: number, key: string) => ({ index, key, body: bodies[index] })
   const tasksOf = (name: string) =>
@@ -41,7 +44,7 @@ async function runPipeline(
         return void (await submit(index, key))
       } catch (error) {
         if (!isRejection(error)) throw error
-        await ensemble.sleep(Math.min(1000 * tries, 20_000))
+        await clock.sleep(Math.min(1000 * tries, 20_000))
       }
     }
   }
@@ -65,14 +68,14 @@ async function runPipeline(
     const work = async () => {
       starts += 1
       started.add(key)
-      await ensemble.sleep(stage.workMs)
+      await clock.sleep(stage.workMs)
       if (stage.writesReceipt) await coord.keyValue('receipts').set(key, true, { ttlMs: 60 * minute })
     }
     // A job with children is replayed, so its side effect belongs in a step.
     await (next?.kind === 'children' ? (run as JobRun).step('work', work) : work())
     if (next !== undefined) await submitFollowUps(index + 1, key, run)
     if (done.has(key)) duplicates += 1
-    else progressAt = ensemble.now
+    else progressAt = clock.now
     done.add(key)
     return stage.resultBytes > 0 ? 'r'.repeat(stage.resultBytes) : undefined
   }
@@ -85,7 +88,7 @@ async function runPipeline(
         await item.done()
       } catch (error) {
         if (!isRejection(error)) throw error
-        await ensemble.sleep(10_000)
+        await clock.sleep(10_000)
         await item.release()
       }
     }
@@ -103,17 +106,17 @@ async function runPipeline(
 
   // 1.1 MiB of dead letters make a queue count as long.
   for (const { queue } of stages.filter(({ trouble }) => trouble === 'dead letters')) {
-    const worker = await ensemble.until(coord.jobs(queue).work(handle, { attempts: 1 }))
+    const worker = await clock.until(coord.jobs(queue).work(handle, { attempts: 1 }))
     worker.on('failed', () => {})
     for (let count = 0; count < 11; count += 1)
-      await ensemble.until(coord.jobs(queue).submit({ body: 'x'.repeat(100 * 1024) }))
-    await ensemble.advance(1000)
-    await ensemble.until(worker.close())
+      await clock.until(coord.jobs(queue).submit({ body: 'x'.repeat(100 * 1024) }))
+    await clock.advance(1000)
+    await clock.until(worker.close())
   }
 
   let accepted = 0
   try {
-    for (; accepted < roots; accepted += 1) await ensemble.until(submit(0, `${accepted}`))
+    for (; accepted < roots; accepted += 1) await clock.until(submit(0, `${accepted}`))
   } catch (error) {
     if (!isRejection(error)) throw error
   }
@@ -124,7 +127,7 @@ async function runPipeline(
 
   for (const [index, stage] of stages.entries()) {
     if (stage.queue !== `stage-${index}` || stage.trouble === 'no worker') continue
-    ensemble
+    clock
       .sleep(stage.trouble === 'late worker' ? 3 * minute : 0)
       .then(() => startWorker(stage))
       .catch(report)
@@ -139,20 +142,18 @@ async function runPipeline(
   // The cap on the starts only saves time: such a seed is far worse than any that finishes.
   const startsMax = 3 * expected + 100
   let [logins, rejectedLogins] = [0, 0]
-  while (done.size < expected && ensemble.now - progressAt < patienceMs && starts < startsMax) {
-    await ensemble.advance(ensemble.now - progressAt < minute ? 2000 : 20_000)
+  while (done.size < expected && clock.now - progressAt < patienceMs && starts < startsMax) {
+    await clock.advance(clock.now - progressAt < minute ? 2000 : 20_000)
     logins += 1
-    await ensemble
-      .until(coord.keyValue('logins').set(`${logins}`, 1, { ttlMs: 1000 }))
-      .catch(() => (rejectedLogins += 1))
+    await clock.until(coord.keyValue('logins').set(`${logins}`, 1, { ttlMs: 1000 })).catch(() => (rejectedLogins += 1))
   }
   const isFinished = done.size === expected
   const finishedMs = Math.round(progressAt)
   // Duplicates may still be waiting.
-  for (let before = -1; isFinished && before !== starts && starts < startsMax; await ensemble.advance(21_000))
+  for (let before = -1; isFinished && before !== starts && starts < startsMax; await clock.advance(21_000))
     before = starts
   isOver = true
-  const isReported = failures > 0 || [...warnings].some((code) => /RETRYING|STILL_WAITING/.test(code))
+  const isReported = warnings.has('COORD_WARN_RETRYING')
   // A pipeline that stalls early repeats little, so these figures are comparable only if it finishes.
   const effort = { 'repeated runs': starts - started.size, 'rejects unrelated writes': rejectedLogins > 0 }
   return {
@@ -163,7 +164,7 @@ async function runPipeline(
       failures,
       ...(isFinished && effort),
     },
-    times: { finishes: isFinished ? finishedMs : undefined },
+    times: { finishes: isFinished && siteName !== 'share' ? finishedMs : undefined },
     results: { errors: [...errors].sort().join() || 'ok' },
   }
 }
@@ -171,10 +172,13 @@ async function runPipeline(
 export function* scenarios(seeds: readonly number[]): Iterable<Scenario> {
   for (const seed of seeds) {
     const pipeline = pipelineOf(seed)
-    yield {
-      name: `seed ${seed} | ${describePipeline(pipeline)}`,
-      isSample: sampleSeeds.includes(seed),
-      run: (api, context) => runPipeline(api, context, pipeline),
-    }
+    // Three of ten seeds also run in another deployment.
+    const names = ['one member', otherSites[seed % 10], shareSeeds.includes(seed) ? 'share' : undefined] as const
+    for (const site of names.filter((name) => name !== undefined))
+      yield {
+        name: `seed ${seed} | ${site} | ${describePipeline(pipeline)}`,
+        isSample: site === 'one member' && sampleSeeds.includes(seed),
+        run: (api, context) => runPipeline(api, context, pipeline, site),
+      }
   }
 }
