@@ -118,7 +118,7 @@ export class Departure {
     }
     // A replica in another thread must learn whether its uploads have a bound.
     if (member.bootstrapLease?.archive === undefined || !this.#shutdown.isExtensible) return member.close(timeoutMs)
-    this.#shutdown.onShortened = () => void member.close(this.#shutdown.remainingMs)
+    this.#shutdown.onShortened = () => void member.close(this.#shutdown.remainingMs).catch(() => {})
     return member.close()
   }
 
