@@ -15,20 +15,23 @@ const kinds: Record<string, (coord: Coord<Uint8Array>, name: string, value: Uint
   znode: (coord, name, value) => coord.create(`/nodes/${name}`, value, { parents: true }),
   'key with a TTL': (coord, name, value) => coord.keyValue('keys').set(name, value, { ttlMs: 86_400_000 }),
   'waiting job': (coord, _, value) => coord.jobs('mails').submit(value),
+  'sleeping workflow': (coord, _, value) => coord.jobs('orders').submit(value),
 }
 
 async function measure(kind: string, bytes: number): Promise<void> {
   await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'view' })
   const [coord] = ensemble.coords
   const { state } = ensemble.members()[0] as Member
+  await coord.jobs('orders').work((_order, run) => run.sleep('wait', 86_400_000), { capacity: 100 })
+  await coord.create('/page', new Uint8Array(4000))
   let next = 0
+  // Entries arrive between other traffic. In a bulk load, they would share the pooled blocks that they keep alive.
+  const addOne = async (): Promise<void> => {
+    await coord.multiRead([1, 2].map(() => ({ type: 'getData', path: '/page' }) as const))
+    await kinds[kind]?.(coord, `entry-${next++}`, new Uint8Array(bytes))
+  }
   const add = async (): Promise<number[]> => {
-    for (const end = next + count; next < end; )
-      await ensemble.until(
-        Promise.all(
-          Array.from({ length: 500 }, async () => kinds[kind]?.(coord, `entry-${next++}`, new Uint8Array(bytes))),
-        ),
-      )
+    for (const end = next + count; next < end; ) await ensemble.until(addOne())
     // Replace the log's tail, which has a constant size.
     for (let write = 0; write < 20; write++) await ensemble.until(coord.setData('/', new Uint8Array(1_000_000)))
     await ensemble.advance(120_000)

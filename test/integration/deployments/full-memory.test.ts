@@ -10,9 +10,9 @@ import type { Commands } from '../processes/backlog-member.ts'
 
 const MiB = 2 ** 20
 
-async function start(heapMiB: number, options: object, directory: string): Promise<ChildProcess> {
+async function start(heapMiB: number, options: object, directory: string, env = process.env): Promise<ChildProcess> {
   const program = await built('test/integration/processes/backlog-member.ts')
-  return fork(program, [JSON.stringify(options), directory], { execArgv: [`--max-old-space-size=${heapMiB}`] })
+  return fork(program, [JSON.stringify(options), directory], { env, execArgv: [`--max-old-space-size=${heapMiB}`] })
 }
 
 async function run<K extends keyof Commands>(child: ChildProcess, name: K): Promise<Awaited<ReturnType<Commands[K]>>> {
@@ -56,6 +56,17 @@ describe('members with a small heap', () => {
       assert.ok(accepted.length > 25_000, `${accepted.length} jobs`)
       assert.equal((await run(child, 'drain')).length, accepted.length)
     })
+
+  it('reject sleeping workflows by default before they exceed the memory of a container', async () => {
+    using folder = new TempFolder()
+    await using children = new Children()
+    const limit = 192 * MiB
+    // In a real container, Node.js chooses a small young generation itself.
+    const env = { ...process.env, MEMORY_LIMIT: `${limit}`, NODE_OPTIONS: '--max-semi-space-size=1' }
+    const child = children.add(await start(96, {}, folder.at('store'), env))
+    const [count, peak] = [await run(child, 'fillWithWorkflows'), await run(child, 'peakBytes')]
+    assert.ok(count > 10_000 && peak < limit, `${count} workflows, ${peak} resident bytes`)
+  })
 
   it('delete more znodes at once than their changes would fit in the heap', async () => {
     using folder = new TempFolder()

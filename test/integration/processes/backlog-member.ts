@@ -5,6 +5,9 @@ import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 
 const [options = '{}', directory = ''] = process.argv.slice(2)
+// Imitates a container's memory limit, from which the default budget is derived.
+const { MEMORY_LIMIT: limit } = process.env
+if (limit !== undefined) process.constrainedMemory = () => Number(limit)
 const coord = await joinEnsemble({
   ...(JSON.parse(options) as JoinOptions),
   storage: new FileStorage(directory),
@@ -31,6 +34,20 @@ const commands = {
       await Promise.all(Array.from({ length: 500 }, () => submit(next++)))
     }
     return accepted
+  },
+  /** Submits workflows that sleep, between reads. Resolves with their number once one is rejected. */
+  async fillWithWorkflows(): Promise<number> {
+    await coord.create('/page', 'x'.repeat(4000))
+    await jobs.work((_, run) => run.sleep('time for returns', 30 * 86_400_000), { capacity: 50 })
+    let count = 0
+    const submitAll = async (): Promise<never> => {
+      for (; ; count++) {
+        await coord.multiRead([1, 2].map(() => ({ type: 'getData', path: '/page' }) as const))
+        await jobs.submit('x'.repeat(100))
+      }
+    }
+    await Promise.all(Array.from({ length: 4 }, () => assert.rejects(submitAll(), { code: 'COORD_QUOTA_EXCEEDED' })))
+    return count
   },
   /** Writes more than the log's tail holds. */
   async overwrite(): Promise<void> {
