@@ -10,7 +10,7 @@ import { interceptCalls } from './session-calls.ts'
 const callsMax = 300
 
 const slowCycles: Record<string, Cycle> = {
-  'an item that waits in a queue': async (client) => {
+  'an item that waits in a queue @sample': async (client) => {
     await client.queue('/q').put(1)
     await client.queue('/q').put(1, { delayMs: 100 })
     await sleepIn(client, 50)

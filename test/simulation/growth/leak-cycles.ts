@@ -1,7 +1,7 @@
-/** The cycles of retained-names.test.ts. Each uses a recipe with a name that never repeats. */
+/** The cycles of the leak tests. Each uses a recipe with a name that never repeats. */
 import type { AnyValue } from '../../../lib/api/values/values.ts'
 import { sleep } from '../../../lib/base/sleep.ts'
-import type { Client } from '../../../lib/index.ts'
+import { type Client, OPEN_ACL } from '../../../lib/index.ts'
 import type { JobWorkOptions } from '../../../lib/recipes/index.ts'
 import { aborted, type Work } from '../../unit/recipes/fixture.ts'
 
@@ -240,6 +240,60 @@ export const cycles: Record<string, Cycle> = {
     await client.create(`/${id}`)
     await read
     await client.delete(`/${id}`)
+  },
+  'rejected calls': (client, id) =>
+    Promise.allSettled([client.getData(`/${id}`, { watch: () => id }), client.setData(`/${id}`, 1)]),
+  'watches, removed': async (client, id) => {
+    await client.addWatch(`/${id}`, 'persistent-recursive', () => id, { signal, onGap: () => id })
+    await client.exists(`/${id}`, { watch: () => id })
+    await client.removeWatches(`/${id}`)
+  },
+  'stream, abandoned': (client, id) =>
+    abandon(client, async (options) => {
+      for await (const _ of client.watch(`/${id}`, options));
+    }),
+  'waits that time out': async (client) => {
+    const [view] = await once(client, 'taken', () =>
+      Promise.all([
+        client.services.watch('none'),
+        client.lock('/kept/lock'),
+        client.semaphore('/kept/pool', 1).acquire(),
+      ]),
+    )
+    const options = { timeoutMs: 5, signal }
+    await Promise.allSettled([
+      view.pick(options),
+      client.lock('/kept/lock', options),
+      client.semaphore('/kept/pool', 1).acquire(options),
+    ])
+  },
+  'barriers, abandoned': async (client, id) => {
+    await once(client, 'barrier', () => client.barrier('/barrier').set())
+    await abandon(client, (options) => client.barrier('/barrier').wait(options))
+    await abandon(client, (options) => client.doubleBarrier(`/d/${id}`, 2).enter(options))
+  },
+  'lock, unique ACL': (client, id) =>
+    client.withLock(`/${id}`, nothing, { acl: [...OPEN_ACL, { scheme: 'digest', id: `${id}:x`, permissions: 'r' }] }),
+  counters: (client, id) =>
+    client
+      .counter(`/${id}`)
+      .add(1, { signal })
+      .then(() => client.delete(`/${id}`)),
+  quotas: async (client, id) => {
+    await client.setQuota(await client.create(`/${id}`), { hardCount: 5 })
+    await client.deleteQuota(`/${id}`)
+    await client.delete(`/${id}`)
+  },
+  'schedule, unique name': async (client, id) => {
+    const schedule = client.schedule(id, { everyMs: day }, nothing)
+    await sleepIn(client, 50)
+    await schedule.close()
+    await client.delete(`/schedule/${id}`, { recursive: true })
+  },
+  'sessions, authenticated and taken over': async (client, id) => {
+    const session = await client.openSession()
+    await session.addAuth('digest', `${id}:password`)
+    await (await client.openSession({ attach: session })).close()
   },
   sessions: async (client, id) => {
     const s = await client.openSession({ signal })

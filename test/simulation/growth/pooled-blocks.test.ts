@@ -28,7 +28,7 @@ const holders: Record<string, Holder> = {
   leaves: async (coord) => (id) => coord.create(`/${id}`, value),
   parents: async (coord) => (id) => Promise.all([coord.create(`/${id}`, value), coord.create(`/${id}/child`)]),
   keys: async (coord) => (id) => coord.keyValue('store').set(id, value, { ttlMs: day }),
-  'a tree cache': async (coord) => {
+  'a tree cache @sample': async (coord) => {
     const cache = await coord.treeCache('/')
     return (id) => coord.create(`/${id}`, value).then(() => cache.get(id))
   },
@@ -118,7 +118,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ 'in a member': undefine
   })
 
 describe('no pooled block is kept in a member', () => {
-  it('by an old parent in a small tree, in which other nodes come and go', () => {
+  it('by an old parent in a small tree, in which other nodes come and go @sample', () => {
     const fixture = new Fixture()
     fixture.do(create('/parent', { data: value }))
     fixture.create('/parent/child')

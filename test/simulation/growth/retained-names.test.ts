@@ -24,7 +24,6 @@ const bounded: Record<string, string> = {
   'services, sticky keys': 'a view remembers 10,000 keys',
   'rate limit, denied': 'a client remembers 10,000 denials',
   'jobs, delayed, replaced, cancelled': 'cancelled jobs are removed from an index in batches',
-  'workers, unique path': 'the virtual clock keeps cancelled timers',
 }
 
 let lastCase = 100
