@@ -39,6 +39,11 @@ export const accepted: readonly Accepted[] = [
     reason: 'These pipelines run on the real clock, so a busy machine causes these warnings.',
   },
   {
+    line: /^pipelines \| .* items of [^>]* > .* \| items done twice: 0 -> \d$/,
+    reason:
+      "A queue's consumer repeats its follow-ups after a rejection. The previous release stalled before they ran.",
+  },
+  {
     against: '0.6.0',
     line: /^shutdowns \| .* \| (\.then|await|wrapped await) \| .* \| (COORD_WARN_\w+|resolves[^:]*|exits before the signal aborts|\w+ passes on):/,
     reason: "A run's own close() resolves before the run is stopped. A restart job would otherwise stop every process.",
