@@ -1,6 +1,6 @@
 /** A session factory that reaches its member like a remote client: one connection per session, with zero latency. */
 import { connectionPair } from '../../../adapters/transport-memory/memory-connection.ts'
-import type { SessionFactoryContext } from '../../../lib/join/start-member.ts'
+import type { SessionFactoryContext } from '../../../lib/join/join-context.ts'
 import type { SessionFactory } from '../../../lib/ports/session-link.ts'
 import { RemoteConnector } from '../../../lib/remote/client/connector.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'

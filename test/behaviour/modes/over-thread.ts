@@ -1,5 +1,5 @@
 /** A session factory that reaches its member through the worker thread protocol, with both sides on the same clock. */
-import type { SessionFactoryContext } from '../../../lib/join/start-member.ts'
+import type { SessionFactoryContext } from '../../../lib/join/join-context.ts'
 import type { SessionFactory } from '../../../lib/ports/session-link.ts'
 import { GuardRegistry } from '../../../lib/thread/guard-registry.ts'
 import { MainClock, pulse, pulseBytes } from '../../../lib/thread/main-clock.ts'
