@@ -5,11 +5,15 @@
  * number. When the buffer is full, the oldest messages are dropped and the next batch reports the loss. Replies are
  * counted separately, so that they never cause a loss.
  */
+
+import type { RecipeContext } from '../../lib/api/recipe-context.ts'
 import { dataBytesMax } from '../../lib/api/znodes.ts'
 import { IdQueue } from '../../lib/base/id-queue.ts'
 import { emitWarning } from '../../lib/base/warnings.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
-import { DeduplicatedWarning, hasEnded, isTransient, type RecipeContext } from '../../lib/recipes/common/context.ts'
+import { DeduplicatedWarning } from '../../lib/recipes/common/deduplicated-warning.ts'
+import { isTransient } from '../../lib/recipes/common/failures.ts'
+import { hasEnded } from '../../lib/recipes/common/lifetime.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
 import { encodeBatch, type Fragment, sizeOf } from './batches.ts'
 

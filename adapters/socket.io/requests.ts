@@ -5,9 +5,10 @@
  * A server subscribes to the topic before it joins, so each of these servers receives the request. A server that dies
  * leaves the group when its session ends, which completes the requests that were waiting for it.
  */
+
+import { PromiseQueue } from '../../lib/api/waiting/waiting.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import type { Clock, Timer } from '../../lib/ports/clock.ts'
-import { PromiseQueue } from '../../lib/recipes/common/waiting.ts'
 import type { GroupView } from '../../lib/recipes/groups/group.ts'
 import { overloadedText, type Reply } from './messages.ts'
 

@@ -3,10 +3,13 @@
  * the same format as those of value changes (audit-log.ts), with the JSON-encoded action as the key.
  */
 import { isObject } from '../api/options/checks.ts'
+import type { RecipeContext } from '../api/recipe-context.ts'
 import { CoordError, ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
-import { fromJson, isConflict, type RecipeContext, retryAcrossSessions } from '../recipes/common/context.ts'
+import { isConflict } from '../recipes/common/failures.ts'
+import { fromJson } from '../recipes/common/json.ts'
 import { below } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import type { Author } from '../recipes/config/revision-records.ts'
 import { Revisions } from '../recipes/config/revisions.ts'
 import { auditLogPath } from '../recipes/overviews/observed-work.ts'

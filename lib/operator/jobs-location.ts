@@ -1,8 +1,10 @@
 /** Resolves the name of a job queue to its znodes. A queue in a namespace is named by its full path. */
+
+import type { RecipeContext } from '../api/recipe-context.ts'
 import { CoordError } from '../base/errors.ts'
-import { type RecipeContext, retryAcrossSessions } from '../recipes/common/context.ts'
 import { listChildren } from '../recipes/common/parents.ts'
 import { absolutePath, below } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import { Jobs } from '../recipes/jobs/jobs.ts'
 import { type JobsPaths, jobsPathsOf } from '../recipes/jobs/jobs-tree.ts'
 import { areJobs, type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'

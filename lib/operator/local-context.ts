@@ -3,11 +3,11 @@
  * without a quorum and regardless of ACLs.
  */
 import { yieldIfNeeded } from '../api/events/slices.ts'
+import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
 import { codecOf } from '../api/values/values.ts'
 import type { ChildrenOptions, ReadRequest } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import type { OperatedNode, Operating } from '../ports/operating.ts'
-import type { RecipeContext, RecipeSession } from '../recipes/common/context.ts'
 
 type Reads = Pick<RecipeSession, 'exists' | 'getData' | 'getChildren' | 'getMode' | 'getAcl' | 'multiRead'>
 

@@ -1,11 +1,11 @@
 /** Reads nodes and pages of children for operators. */
 
+import { ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
 import { maskedAcl } from '../core/tree/acl.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
 import type { Stat } from '../core/tree/stat.ts'
 import type { Operating } from '../ports/operating.ts'
-import { ignoring } from '../recipes/common/context.ts'
 import { below } from '../recipes/common/paths.ts'
 import { authorOf } from './audit-log.ts'
 import { localContext } from './local-context.ts'

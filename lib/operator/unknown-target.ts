@@ -1,8 +1,10 @@
 /** Builds the COORD_NO_NODE errors for targets that do not exist, with close matches from all namespaces. */
+
+import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
 import { CoordError, hasCode } from '../base/errors.ts'
-import { type RecipeContext, type RecipeSession, retryAcrossSessions } from '../recipes/common/context.ts'
 import { listChildren } from '../recipes/common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import { findWork, type WorkKind } from '../recipes/overviews/find.ts'
 import { closeMatches, didYouMean, suggestionText } from './suggestions.ts'
 

@@ -1,6 +1,8 @@
 /** Finds and summarizes the job queues, queues, schedules, workers, services and configuration anywhere in the tree. */
+
+import type { RecipeContext } from '../api/recipe-context.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
-import { isTransient, type RecipeContext } from '../recipes/common/context.ts'
+import { isTransient } from '../recipes/common/failures.ts'
 import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
 import { type ConfigurationOverview, configurationOverview } from '../recipes/overviews/configuration.ts'
 import { findWork, type WorkKind } from '../recipes/overviews/find.ts'

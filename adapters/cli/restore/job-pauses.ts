@@ -5,7 +5,7 @@
 import { ignoring } from '../../../lib/base/errors.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { AclEntry } from '../../../lib/index.ts'
-import { toJson } from '../../../lib/recipes/common/context.ts'
+import { toJson } from '../../../lib/recipes/common/json.ts'
 import { jobsPathsOf } from '../../../lib/recipes/jobs/jobs-tree.ts'
 import { isSameData } from '../copy-tree.ts'
 

@@ -7,7 +7,7 @@ import { ignoring } from '../../../lib/base/errors.ts'
 import { areSame } from '../../../lib/core/tree/acl.ts'
 import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
-import { fromJson } from '../../../lib/recipes/common/context.ts'
+import { fromJson } from '../../../lib/recipes/common/json.ts'
 import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
 import { historyName } from '../../../lib/recipes/config/revision-records.ts'
 import {

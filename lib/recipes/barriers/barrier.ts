@@ -3,22 +3,15 @@
  * node is persistent, so the barrier stays closed when the process that set it exits.
  */
 
-import {
-  checkWaitOptions,
-  deleteIfExists,
-  type HandleOptions,
-  hasCode,
-  ignoring,
-  type RecipeContext,
-  type RecipeSession,
-  retryAcrossSessions,
-  signalOf,
-  type WaitOptions,
-  waitWithin,
-  watchUntil,
-} from '../common/context.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
+import { hasCode, ignoring } from '../../base/errors.ts'
+import { deleteIfExists } from '../common/nodes.ts'
+import { type HandleOptions, signalOf } from '../common/options.ts'
 import { createIn } from '../common/parents.ts'
 import { absolutePath, nameOf, parentOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { watchUntil } from '../common/watch-until.ts'
 
 /** A distributed barrier that blocks all callers of {@link Barrier.wait} until a process removes it. */
 export class Barrier {

@@ -9,13 +9,17 @@
  *   first half of the reserve: at once for its first MiB, and otherwise after 30 s in which nothing has left. The
  *   second half is for the writes of the work that it has added.
  */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { backlog, withReserve } from '../../api/reserve.ts'
+import { untilAborted } from '../../api/waiting/waiting.ts'
 import { currentScope, inScope, type QueuedRun, type WorkScope } from '../../api/work-scope.ts'
 import { isBudgetError } from '../../base/budget-error.ts'
-import { isOutage, type RecipeContext, type Stat } from './context.ts'
+import { isOutage } from './failures.ts'
+import type { Stat } from './nodes.ts'
 import { parentOf } from './paths.ts'
 import { warnOfFullQueue, warnOfStoppedQueue } from './stall-warnings.ts'
-import { backOff, Limiter, untilAborted } from './waiting.ts'
+import { backOff, Limiter } from './waiting.ts'
 
 /** How long a run waits for a queue from which nothing leaves. */
 const patienceMs = { otherQueue: 300_000, ownQueue: 30_000 } as const

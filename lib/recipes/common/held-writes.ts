@@ -2,8 +2,9 @@
  * Provides read-your-writes consistency for views (in-memory caches of nodes): a write's promise does not resolve until
  * the view reflects the write. See api/own-writes.ts.
  */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { Timer } from '../../ports/clock.ts'
-import type { RecipeContext } from './context.ts'
 
 /**
  * The maximum time for which a write's result is delayed while the view catches up. A shorter request timeout takes

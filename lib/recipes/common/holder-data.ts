@@ -4,8 +4,9 @@
  * which has its own revocation marker.
  */
 import { isObject } from '../../api/options/checks.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { withJson } from '../../api/results.ts'
-import { fromJson, type RecipeContext, toJson } from './context.ts'
+import { fromJson, toJson } from './json.ts'
 
 /** Identifies the process that owns a node. */
 export interface ProcessRecord {

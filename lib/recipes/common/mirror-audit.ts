@@ -4,8 +4,11 @@
  * changes made while an ACL denied access. The audit compares stats and transfers no node data.
  */
 import { yieldIfNeeded } from '../../api/events/slices.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { hasCode } from '../../base/errors.ts'
 import { sleep } from '../../base/sleep.ts'
-import { type DeduplicatedWarning, hasCode, type NodeContent, type RecipeContext, type Stat } from './context.ts'
+import type { DeduplicatedWarning } from './deduplicated-warning.ts'
+import type { NodeContent, Stat } from './nodes.ts'
 
 const auditIntervalMs = 30_000
 /**

@@ -3,8 +3,10 @@
  * serves the reads and fires the watch, so no message goes to the leader.
  */
 import type { WatchListener } from '../../api/options/call-options.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { abortNow, follow } from '../../base/aborts.ts'
-import { hasCode, hasEnded as isClientOver, type RecipeContext, type RecipeSession } from './context.ts'
+import { hasCode } from '../../base/errors.ts'
+import { hasEnded as isClientOver } from './lifetime.ts'
 import { backOff } from './waiting.ts'
 
 /** One incarnation of a node. A node that is deleted and recreated has a different czxid. */

@@ -4,7 +4,7 @@
  * treats anything else as a missing record.
  */
 import { natural, type Shape, text, where } from '../../base/shapes.ts'
-import { fromJson } from './context.ts'
+import { fromJson } from './json.ts'
 
 /** Parses node data as JSON. Returns undefined unless it matches `shape`. */
 export function recordIn<T>(data: Uint8Array | undefined, shape: Shape): T | undefined {

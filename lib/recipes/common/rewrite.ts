@@ -3,7 +3,9 @@
  * at version 0. These writes therefore check the node's czxid as well.
  */
 import type { MultiOperation } from '../../api/options/call-options.ts'
-import { ignoring, type NodeContent, type RecipeSession, type Stat } from './context.ts'
+import type { RecipeSession } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
+import type { NodeContent, Stat } from './nodes.ts'
 
 type Read = { readonly version: number; readonly czxid: bigint }
 

@@ -1,7 +1,7 @@
 /** The warnings about work that a budget for memory or disk space holds up. Each names the queue and the remedy. */
 import { textOfError } from '../../api/events/emit.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { lastBudgetRejection } from '../../base/budget-error.ts'
-import type { RecipeContext } from './context.ts'
 import { warnOnce } from './warn-once.ts'
 
 const consumerCheckMs = 30_000

@@ -4,8 +4,8 @@
  */
 import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { Session } from '../../api/session.ts'
-import type { RecipeContext } from './context.ts'
 
 /** A `Client`, `Coord` or `Session` with values of type `V`, on which a recipe operates. */
 export type RecipeTarget<V> = Pick<Session<V>, 'getData' | 'setData'>

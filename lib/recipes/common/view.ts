@@ -1,5 +1,6 @@
 import { Emitter } from '../../api/events/emitter.ts'
-import { type RecipeContext, type WaitOptions, waitWithin, warnOfIgnoredOptions } from './context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { type WaitOptions, waitWithin, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
 
 /** @internal The data source of a view, usually a `Mirror`. */
 export interface ViewSource {

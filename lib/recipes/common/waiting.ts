@@ -5,8 +5,6 @@ import { PromiseQueue, throwIfAborted } from '../../api/waiting/waiting.ts'
 import { backoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/sleep.ts'
 
-export { PromiseQueue, throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
-
 /** Limits the number of concurrent jobs. Starting thousands of jobs in one turn would block the event loop. */
 export class Limiter {
   #free: number

@@ -1,7 +1,7 @@
 /** The stored format of a configuration revision: the previous values of its keys, its author and the reason. */
 import { boolean, object, oneOf, optional, type Shape, text } from '../../base/shapes.ts'
-import { fromJson, toJson } from '../common/context.ts'
 import { nameIn } from '../common/holder-data.ts'
+import { fromJson, toJson } from '../common/json.ts'
 import { decodedName } from '../common/paths.ts'
 import { longName, recordIn } from '../common/records.ts'
 import { type Author, stored, type Values, valuesIn } from './revision-records.ts'

@@ -4,7 +4,8 @@
  */
 import { isObject, namesOf } from '../../api/options/checks.ts'
 import { base64Of, bytesOfBase64 } from '../../base/bytes.ts'
-import { fromJson, type HandleOptions } from '../common/context.ts'
+import { fromJson } from '../common/json.ts'
+import type { HandleOptions } from '../common/options.ts'
 import { checkAudience, type RollOutAudience } from './rollout.ts'
 
 export const historyName = '.history'

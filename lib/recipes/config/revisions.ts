@@ -19,21 +19,15 @@
 
 import type { MultiOperation } from '../../api/options/call-options.ts'
 import { requireText } from '../../api/options/checks.ts'
-import { CoordError } from '../../base/errors.ts'
-import {
-  deleteIfExists,
-  type HandleOptions,
-  ignoring,
-  isConflict,
-  type NodeContent,
-  type RecipeContext,
-  type RecipeSession,
-  readNode,
-  retryAcrossSessions,
-  toJson,
-} from '../common/context.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { CoordError, ignoring } from '../../base/errors.ts'
+import { isConflict } from '../common/failures.ts'
+import { toJson } from '../common/json.ts'
+import { deleteIfExists, type NodeContent, readNode } from '../common/nodes.ts'
+import type { HandleOptions } from '../common/options.ts'
 import { createPersistent, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { rewrite } from '../common/rewrite.ts'
 import { revisionIn, revisionRecord, type StoredRevision } from './past-revisions.ts'
 import {

@@ -2,9 +2,10 @@
  * A group's member list, shared by all of a client's views of that group. Without sharing, a thousand memberships in
  * one process would each read every change.
  */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { withJson } from '../../api/results.ts'
 import { decodeValue } from '../../api/values/values.ts'
-import type { RecipeContext } from '../common/context.ts'
 import { Mirror, type MirrorChange, type MirrorNode } from '../common/mirror.ts'
 import { nameOf } from '../common/paths.ts'
 

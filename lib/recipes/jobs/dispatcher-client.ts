@@ -3,9 +3,12 @@
  * (core/jobs/dispatcher.ts). If the ensemble does not support the dispatcher, the workers instead elect a fallback
  * master to assign jobs.
  */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { abortNow } from '../../base/aborts.ts'
-import { hasCode, type RecipeContext, type RecipeSession, retryThroughOutages } from '../common/context.ts'
+import { hasCode } from '../../base/errors.ts'
 import { ensureParent } from '../common/parents.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { backOff } from '../common/waiting.ts'
 import type { RunningLimits } from '../workers/assignment.ts'
 import type { Assigner } from '../workers/worker.ts'

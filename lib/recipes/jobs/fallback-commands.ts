@@ -2,11 +2,15 @@
  * Cancels and retries jobs with ordinary transactions. Used when the server does not support job commands: on Apache
  * ZooKeeper, and below feature level 5.
  */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { isMissingNode } from '../../api/results.ts'
 import type { MultiOperation } from '../../api/znodes.ts'
+import { hasCode } from '../../base/errors.ts'
 import { cancellationOf, retriedJob } from '../../core/jobs/records.ts'
 import { cancelledKeptMs } from '../../core/jobs/run-record.ts'
-import { findNow, hasCode, isConflict, type RecipeContext, type RecipeSession, readNode } from '../common/context.ts'
+import { isConflict } from '../common/failures.ts'
+import { findNow, readNode } from '../common/nodes.ts'
 import { ensureParent } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import type { JobCommandResult } from './job-commands.ts'

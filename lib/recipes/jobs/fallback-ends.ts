@@ -3,18 +3,14 @@
  * (fallback-master.ts). When the ensemble's built-in job dispatcher assigns them, job-writes.ts records the outcomes
  * instead.
  */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import type { MultiOperation } from '../../api/znodes.ts'
-import {
-  hasCode,
-  isConflict,
-  isOutage,
-  type RecipeContext,
-  type RecipeSession,
-  type RetryOutcome,
-  retryThroughOutages,
-} from '../common/context.ts'
+import { hasCode } from '../../base/errors.ts'
+import { isConflict, isOutage } from '../common/failures.ts'
 import { ensureParent } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
+import { type RetryOutcome, retryThroughOutages } from '../common/retries.ts'
 import { backOff } from '../common/waiting.ts'
 
 /**

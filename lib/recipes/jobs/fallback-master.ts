@@ -4,9 +4,11 @@
  * machine's dispatcher never run concurrently, because the dispatcher stays idle while the master election has any
  * candidates.
  */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { canDecide } from '../../api/recipe-context.ts'
 import { sleep } from '../../base/sleep.ts'
-import { isAlive, type RecipeContext, type RecipeSession } from '../common/context.ts'
+import { isAlive } from '../common/lifetime.ts'
 import { Mirror } from '../common/mirror.ts'
 import type { RunningLimits } from '../workers/assignment.ts'
 import { Master } from '../workers/master.ts'

@@ -4,7 +4,7 @@
  */
 import { encodeAssignment } from '../../core/jobs/assignment-record.ts'
 import { backoffAfterCrash, describeCrash } from '../../core/jobs/run-record.ts'
-import { fromJson, toJson } from '../common/context.ts'
+import { fromJson, toJson } from '../common/json.ts'
 import type { MirrorChange, MirrorNode } from '../common/mirror.ts'
 import { below } from '../common/paths.ts'
 import { AssignmentTable, type RunningLimits } from '../workers/assignment.ts'

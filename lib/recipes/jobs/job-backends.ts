@@ -1,15 +1,13 @@
 /** Writes the outcome of a run: as a report to the dispatcher or, where there is none, with transactions. */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { type FailureRecord, failedKeptMs } from '../../core/jobs/outcome-records.ts'
 import type { ReportTarget, WorkerReport } from '../../core/jobs/reports.ts'
-import {
-  type DeduplicatedWarning,
-  hasEnded,
-  type RecipeContext,
-  type RecipeSession,
-  retryThroughOutages,
-  toJson,
-} from '../common/context.ts'
+import type { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
+import { toJson } from '../common/json.ts'
+import { hasEnded } from '../common/lifetime.ts'
 import { below } from '../common/paths.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { JobEnds } from './fallback-ends.ts'
 import { type EndOutcome, JobWrites } from './job-writes.ts'
 import { type JobRecord, type JobsPaths, type RunRecord, withRecord } from './jobs-tree.ts'

@@ -1,14 +1,16 @@
 /** Sends commands to the job dispatcher (core/jobs/commands.ts), and converts rejected commands into errors. */
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { hasJobCommands } from '../../api/recipe-context.ts'
-import { CoordError } from '../../base/errors.ts'
+import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
+import { CoordError, hasCode, ignoring } from '../../base/errors.ts'
 import { eventsMax } from '../../core/jobs/step-records.ts'
 import type { Acl } from '../../core/tree/acl.ts'
 import type { DecisionRequest, JobCommandOutcome } from '../../core/tree/decisions.ts'
 import { featureLevels } from '../../core/zab/features.ts'
-import { hasCode, ignoring, type RecipeContext, type RecipeSession, untilFeatureLevelKnown } from '../common/context.ts'
 import { nameOf, parentOf } from '../common/paths.ts'
+import { untilFeatureLevelKnown } from '../common/quorum.ts'
 import { ancestorAcls } from '../common/shared-ancestors.ts'
-import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { fullError } from './submit-unbatched.ts'
 
 export interface JobCommand extends Partial<DecisionRequest<'jobCommands'>['commands'][number]> {

@@ -1,7 +1,9 @@
 /** Helpers for the end of a job: what its result records about it, and how its failures are recognized. */
+
+import type { RecipeSession } from '../../api/recipe-context.ts'
 import { base64Of } from '../../base/bytes.ts'
 import type { ResultRecord } from '../../core/jobs/outcome-records.ts'
-import { type RecipeSession, readNode } from '../common/context.ts'
+import { readNode } from '../common/nodes.ts'
 import { below } from '../common/paths.ts'
 import { isSameJob, type JobRecord, type JobsPaths } from './jobs-tree.ts'
 

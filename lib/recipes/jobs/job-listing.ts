@@ -1,7 +1,7 @@
 /** Reads a queue's jobs page by page, for `jobs.list()`, `jobs.failed()` and the operator's lists. */
 
+import type { RecipeSession } from '../../api/recipe-context.ts'
 import { isShortPath } from '../../api/values/size-limits.ts'
-import type { RecipeSession } from '../common/context.ts'
 import { type Child, listChildren, readChildren, readPaths } from '../common/parents.ts'
 import { below, isUniqueName } from '../common/paths.ts'
 import {

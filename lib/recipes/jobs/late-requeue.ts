@@ -2,9 +2,10 @@
  * Requeues a run whose session was ended by its own client. The dispatcher records that as a crash before the worker
  * can report anything, so every loss of quorum would otherwise cost each running job one of its attempts.
  */
+
+import type { RecipeSession } from '../../api/recipe-context.ts'
 import { runIn } from '../../core/jobs/records.ts'
 import { parseCrashedAttempt } from '../../core/jobs/run-record.ts'
-import type { RecipeSession } from '../common/context.ts'
 
 /**
  * Replaces the crash record at `path` with the worker's own `record`, unless the job has started again or the leader

@@ -6,11 +6,12 @@
  * watching the job (job-results.ts). This happens for a dead letter, after a gap in the stream or a lost session, and
  * for a job that ends without a visible event because its node was deleted or an ACL hides its result.
  */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { StreamHandle, StreamSink } from '../../api/watches/watch.ts'
 import { zxidFrom } from '../../base/zxid.ts'
 import type { Timer } from '../../ports/clock.ts'
 import type { StreamEvent } from '../../ports/session-link.ts'
-import type { RecipeContext } from '../common/context.ts'
 import type { JobsPaths } from './jobs-tree.ts'
 
 /**

@@ -3,11 +3,12 @@
  * the same key cannot overtake them (store-calls.ts).
  */
 
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { hasKeyValue } from '../../api/recipe-context.ts'
 import { valuesReadMax } from '../../api/values/size-limits.ts'
 import { atMost } from '../../api/waiting/at-most.ts'
 import type { ChildValue, Consistency } from '../../ports/session-link.ts'
-import { type RecipeContext, retryAcrossSessions } from '../common/context.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { requireKeyValue } from './support.ts'
 
 export interface Read {

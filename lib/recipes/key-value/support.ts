@@ -1,9 +1,11 @@
 /** Checks which key-value commands the ensemble can evaluate. */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { hasKeyValue } from '../../api/recipe-context.ts'
 import { CoordError } from '../../base/errors.ts'
 import { actions, type KeyCommand } from '../../core/key-value/protocol.ts'
 import { featureLevels } from '../../core/zab/features.ts'
-import { type RecipeContext, untilFeatureLevelKnown } from '../common/context.ts'
+import { untilFeatureLevelKnown } from '../common/quorum.ts'
 
 /** Throws `COORD_UNIMPLEMENTED` unless the ensemble can evaluate key-value commands. */
 export async function requireKeyValue(context: RecipeContext): Promise<void> {

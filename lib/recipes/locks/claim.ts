@@ -5,8 +5,9 @@
  */
 import { checkOptions, namesOf, requireKeptMs } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
-import { ignoring, openSession } from '../common/context.ts'
+import { ignoring } from '../../base/errors.ts'
 import { ownedBy } from '../common/holder-data.ts'
+import { openSession } from '../common/lifetime.ts'
 import { createIn } from '../common/parents.ts'
 import { absolutePath, encodedName } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'

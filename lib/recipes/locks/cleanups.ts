@@ -1,5 +1,5 @@
 /** Tracks the background deletion of waiter nodes whose create had an unknown outcome, or that an outage kept. */
-import type { RecipeSession } from '../common/context.ts'
+import type { RecipeSession } from '../../api/recipe-context.ts'
 
 const cleanups = new WeakMap<RecipeSession, Promise<unknown>>()
 

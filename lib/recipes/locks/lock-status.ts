@@ -1,19 +1,9 @@
 /** Lists the holders and waiters of a lock, semaphore or election, and sends release requests to the holders. */
 
 import { checkOptions, namesOf, requireText } from '../../api/options/checks.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { isMissingNode, withJson } from '../../api/results.ts'
-import { throwAfterEffect } from '../../base/errors.ts'
-import {
-  findNow,
-  type HandleOptions,
-  ignoring,
-  type NodeContent,
-  type RecipeContext,
-  type RecipeSession,
-  retryAcrossSessions,
-  type Stat,
-  signalOf,
-} from '../common/context.ts'
+import { ignoring, throwAfterEffect } from '../../base/errors.ts'
 import {
   ownerIn,
   type ProcessRecord,
@@ -22,8 +12,11 @@ import {
   requestIn,
   withRequest,
 } from '../common/holder-data.ts'
+import { findNow, type NodeContent, type Stat } from '../common/nodes.ts'
+import { type HandleOptions, signalOf } from '../common/options.ts'
 import { listChildren, readPaths } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { rewrite } from '../common/rewrite.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 import { isShared } from './contenders.ts'

@@ -12,15 +12,12 @@
 
 import { checkOptions, namesOf, requireFlag, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
 import { withDeadline } from '../../api/waiting/waiting.ts'
 import { follow, whenAborted } from '../../base/aborts.ts'
-import {
-  type HandleOptions,
-  hasEnded,
-  type RecipeContext,
-  sessionEndedError,
-  warnOfIgnoredOptions,
-} from '../common/context.ts'
+import { hasEnded, sessionEndedError } from '../common/lifetime.ts'
+import type { HandleOptions } from '../common/options.ts'
 import { absolutePath } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'

@@ -8,22 +8,17 @@
 
 import { namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
-import { throwAfterEffect } from '../../base/errors.ts'
-import {
-  checkWaitOptions,
-  fromJson,
-  hasCode,
-  type RecipeContext,
-  readNode,
-  retryThroughOutages,
-  type WaitOptions,
-  waitWithin,
-  watchUntil,
-} from '../common/context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
+import { hasCode, throwAfterEffect } from '../../base/errors.ts'
 import { ownedBy } from '../common/holder-data.ts'
+import { fromJson } from '../common/json.ts'
+import { readNode } from '../common/nodes.ts'
 import { absolutePath, encodedName } from '../common/paths.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf, targetOf } from '../common/target.ts'
+import { watchUntil } from '../common/watch-until.ts'
 import { type Lock, lostError } from './held.ts'
 import { withLock } from './lock.ts'
 

@@ -11,21 +11,16 @@
  * the semaphore does not revoke leases; it only blocks new leases.
  */
 import { checkOptions, namesOf, requireCount } from '../../api/options/checks.ts'
-import {
-  fromJson,
-  type HandleOptions,
-  ignoring,
-  openSession,
-  type RecipeContext,
-  type RecipeSession,
-  readNode,
-  signalOf,
-  toJson,
-} from '../common/context.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { untilAborted } from '../../api/waiting/waiting.ts'
+import { ignoring } from '../../base/errors.ts'
 import { ownedBy } from '../common/holder-data.ts'
+import { fromJson, toJson } from '../common/json.ts'
+import { openSession } from '../common/lifetime.ts'
+import { readNode } from '../common/nodes.ts'
+import { type HandleOptions, signalOf } from '../common/options.ts'
 import { childCount, createIn, listChildren } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
-import { untilAborted } from '../common/waiting.ts'
 import { isLease, isWaiter } from './contenders.ts'
 import { confirmAcquired, Lock } from './held.ts'
 import { heldInTime, type LockOptions } from './lock.ts'

@@ -5,8 +5,10 @@
  * A new waiter always gets the highest sequence number, so a waiter never gains predecessors. Any listing that was read
  * after a waiter was created therefore contains every node that can block it.
  */
-import { ignoring, type RecipeSession } from '../common/context.ts'
-import { untilAborted } from '../common/waiting.ts'
+
+import type { RecipeSession } from '../../api/recipe-context.ts'
+import { untilAborted } from '../../api/waiting/waiting.ts'
+import { ignoring } from '../../base/errors.ts'
 import { sequenceOf } from './sequences.ts'
 
 /** The name and czxid of a waiter node. */

@@ -3,28 +3,21 @@
  * avoids the herd effect. In locks and elections, the waiter at the head of the queue is the holder (held.ts).
  */
 import type { MultiOperation, MultiOptions } from '../../api/options/call-options.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
+import { hasCode } from '../../base/errors.ts'
 import { sleep } from '../../base/sleep.ts'
-import {
-  deleteOwn,
-  hasCode,
-  hasEnded,
-  isConflict,
-  isOutage,
-  isServedBy,
-  openSession,
-  type RecipeContext,
-  type RecipeSession,
-  retryAcrossSessions,
-  retryThroughOutages,
-  type Stat,
-  untilResumed,
-  watchUntil,
-} from '../common/context.ts'
+import { isConflict, isOutage } from '../common/failures.ts'
 import { ownedBy } from '../common/holder-data.ts'
+import { hasEnded, openSession } from '../common/lifetime.ts'
+import { deleteOwn, type Stat } from '../common/nodes.ts'
 import { childCount, createIn, ensureParent } from '../common/parents.ts'
 import { below, nameOf } from '../common/paths.ts'
+import { isServedBy, untilResumed } from '../common/quorum.ts'
+import { retryAcrossSessions, retryThroughOutages } from '../common/retries.ts'
 import { Shared } from '../common/shared.ts'
-import { backOff, throwIfAborted, untilAborted } from '../common/waiting.ts'
+import { backOff } from '../common/waiting.ts'
+import { watchUntil } from '../common/watch-until.ts'
 import { trackCleanup } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
 import { sequenceEndError } from './sequences.ts'

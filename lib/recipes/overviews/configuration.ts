@@ -1,6 +1,8 @@
 /** The operator overview of a live configuration: its revisions and any rollout in progress. */
-import { type RecipeContext, readNode, retryAcrossSessions } from '../common/context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { readNode } from '../common/nodes.ts'
 import { below } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { rollOutName, rollOutOf } from '../config/revision-records.ts'
 import { type Revision, Revisions } from '../config/revisions.ts'
 import type { RollOutAudience } from '../config/rollout.ts'

@@ -3,7 +3,8 @@
  * path, so the search covers the whole tree except the recipes' internal nodes.
  */
 
-import { ignoring, type RecipeSession } from '../common/context.ts'
+import type { RecipeSession } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
 import { listChildren, statsIn } from '../common/parents.ts'
 import { below, isUniqueName, nameOf, parentOf } from '../common/paths.ts'
 import { historyName, rollOutName } from '../config/revision-records.ts'

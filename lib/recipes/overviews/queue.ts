@@ -1,8 +1,9 @@
 /** The operator overview of a queue. */
 
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { minOf } from '../../base/arrays.ts'
-import { type RecipeContext, type RecipeSession, retryAcrossSessions } from '../common/context.ts'
 import { countIn, listChildren, statsIn } from '../common/parents.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { isWaiter } from '../locks/contenders.ts'
 import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from '../queues/queue-tree.ts'
 

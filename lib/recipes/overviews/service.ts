@@ -1,9 +1,11 @@
 /** The operator overview of a service and its instances. */
 
-import { fromJson, type RecipeContext, retryAcrossSessions } from '../common/context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { type ProcessRecord, recordOf } from '../common/holder-data.ts'
+import { fromJson } from '../common/json.ts'
 import { childCount, listChildren, readChildren } from '../common/parents.ts'
 import { isUniqueName, nameOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { instanceOf, type ServiceInstance } from '../services/service-instance.ts'
 
 export interface ServiceOverview {

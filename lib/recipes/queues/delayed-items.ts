@@ -6,10 +6,14 @@
  * clock cannot cause early delivery. The due time is computed on the producer's clock, so a slow producer clock does
  * cause early delivery.
  */
-import { ignoring, type RecipeContext, type RecipeSession, readNode, retryAcrossSessions } from '../common/context.ts'
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { throwIfAborted } from '../../api/waiting/waiting.ts'
+import { ignoring } from '../../base/errors.ts'
+import { readNode } from '../common/nodes.ts'
 import { createIn, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
-import { throwIfAborted } from '../common/waiting.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { claimOnce } from '../locks/wait-queue.ts'
 import { type Delayed, delayedIdOf, delayedOf, itemPrefix, type QueuePaths } from './queue-tree.ts'
 

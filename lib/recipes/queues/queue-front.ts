@@ -3,10 +3,10 @@
  * cache, so one listing can satisfy up to a thousand calls.
  */
 
-import type { RecipeContext, RecipeSession } from '../common/context.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { untilAborted } from '../../api/waiting/waiting.ts'
 import { type ListingOptions, listChildren } from '../common/parents.ts'
 import { Shared } from '../common/shared.ts'
-import { untilAborted } from '../common/waiting.ts'
 import { type Moved, moveDue } from './delayed-items.ts'
 import { compareItems, hasLongSequence, isItem, prefixOf, type QueuePaths } from './queue-tree.ts'
 

@@ -1,21 +1,15 @@
 /** The handle that a consumer uses to complete or release a queue item that it has taken. */
 
 import { type DrainSignals, untilLimit } from '../../api/closing/shutdown.ts'
+import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
+import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
+import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
-import {
-  checkWaitOptions,
-  consumerContextOf,
-  isClosed,
-  isConflict,
-  type RecipeContext,
-  type RecipeSession,
-  retryThroughOutages,
-  type WaitOptions,
-  waitWithin,
-} from '../common/context.ts'
+import { isConflict } from '../common/failures.ts'
+import { isClosed } from '../common/lifetime.ts'
 import { below, parentOf } from '../common/paths.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { watchConsumer } from '../common/stall-warnings.ts'
-import { throwIfAborted, untilAborted } from '../common/waiting.ts'
 import { Lock, lostError } from '../locks/held.ts'
 import { QueueMoves } from './queue-moves.ts'
 import type { QueuePaths } from './queue-tree.ts'

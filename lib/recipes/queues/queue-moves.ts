@@ -2,9 +2,10 @@
  * Lets a consumer move its item to another queue, or delay it, when a budget rejects new items. A consumer has no
  * callback that would identify its writes, so each held item allows one `put` of about its size in the reserve.
  */
+
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { withReserve } from '../../api/reserve.ts'
 import { isBudgetError } from '../../base/budget-error.ts'
-import type { RecipeContext } from '../common/context.ts'
 
 interface Placement {
   readonly folder: string

@@ -1,5 +1,5 @@
 /** The node layout of a queue, and the formats of item names and ids. */
-import type { Stat } from '../common/context.ts'
+import type { Stat } from '../common/nodes.ts'
 import { below, childPaths } from '../common/paths.ts'
 import { compareSequences } from '../locks/sequences.ts'
 

@@ -9,28 +9,20 @@
  * An offer that disappears without a receipt was deleted externally, and the producer offers the value again.
  */
 
+import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
+import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
+import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { ownBytes } from '../../base/bytes.ts'
-import { CoordError, throwAfterEffect } from '../../base/errors.ts'
-import {
-  checkWaitOptions,
-  consumerContextOf,
-  deleteOwn,
-  ignoring,
-  isOutage,
-  type RecipeContext,
-  type RecipeSession,
-  readNode,
-  retryAcrossSessions,
-  untilResumed,
-  type WaitOptions,
-  waitWithin,
-  watchUntil,
-  withinTimeout,
-} from '../common/context.ts'
+import { CoordError, ignoring, throwAfterEffect } from '../../base/errors.ts'
+import { isOutage } from '../common/failures.ts'
+import { deleteOwn, readNode } from '../common/nodes.ts'
+import { withinTimeout } from '../common/options.ts'
 import { listChildren } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
-import { throwIfAborted, untilAborted } from '../common/waiting.ts'
+import { untilResumed } from '../common/quorum.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { watchUntil } from '../common/watch-until.ts'
 import { inSequence } from '../locks/sequences.ts'
 import { claimOnce, createSequential, takeOrWait, type WaiterNode } from '../locks/wait-queue.ts'
 import { withFront } from './queue-front.ts'

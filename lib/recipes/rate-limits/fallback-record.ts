@@ -6,7 +6,7 @@
  * node's mtime. Older grants are merged into time slices to keep the node small.
  */
 import { isObject } from '../../api/options/checks.ts'
-import { fromJson, toJson } from '../common/context.ts'
+import { fromJson, toJson } from '../common/json.ts'
 
 /** The number of permits used during a time range. */
 export interface Slice {

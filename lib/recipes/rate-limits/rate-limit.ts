@@ -4,22 +4,22 @@
  */
 
 import { checkOptions, isObject, namesOf, requireCount, roundMs, textOf } from '../../api/options/checks.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { canDecide } from '../../api/recipe-context.ts'
-import { isImmediate, noteBlocked } from '../../api/waiting/wait-options.ts'
 import {
   checkWaitOptions,
-  type HandleOptions,
-  handleOptions,
-  ignoring,
-  isOutage,
-  type RecipeContext,
-  untilFeatureLevelKnown,
+  isImmediate,
+  noteBlocked,
   type WaitOptions,
   waitWithin,
   warnOfIgnoredOptions,
-} from '../common/context.ts'
+} from '../../api/waiting/wait-options.ts'
+import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
+import { ignoring } from '../../base/errors.ts'
+import { isOutage } from '../common/failures.ts'
+import { type HandleOptions, handleOptions } from '../common/options.ts'
 import { absolutePath, below, encodedName, nodeName } from '../common/paths.ts'
-import { throwIfAborted, untilAborted } from '../common/waiting.ts'
+import { untilFeatureLevelKnown } from '../common/quorum.ts'
 import { FallbackRateLimit } from './fallback.ts'
 import {
   allUses,

@@ -1,7 +1,7 @@
 /** Process warnings about schedules: throttled warnings about skipped runs, and warnings about duplicate schedules. */
 import { warnOf } from '../../api/events/emit.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { RecipeContext, RecipeSession } from '../common/context.ts'
 
 /** The maximum number of missed runs to report or catch up on. Older missed runs are dropped. */
 export const missedMax = 1000

@@ -3,7 +3,7 @@
  * instance is picked again only when both have resumed it. Consumers read only the combined flag, `draining`.
  */
 import { isObject } from '../../api/options/checks.ts'
-import { fromJson, toJson } from '../common/context.ts'
+import { fromJson, toJson } from '../common/json.ts'
 
 export interface Drains {
   readonly application: boolean

@@ -1,17 +1,13 @@
 /** The provider side of the service registry: the handle of one registered instance. */
 import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { checkWaitOptions, type WaitOptions, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
+import { throwIfAborted } from '../../api/waiting/waiting.ts'
 import { sleep } from '../../base/sleep.ts'
-import {
-  checkWaitOptions,
-  isOutage,
-  type RecipeContext,
-  type WaitOptions,
-  warnOfIgnoredOptions,
-} from '../common/context.ts'
+import { isOutage } from '../common/failures.ts'
 import { type ProcessRecord, processOf } from '../common/holder-data.ts'
 import { below } from '../common/paths.ts'
 import { PersistentEphemeral } from '../common/persistent-ephemeral.ts'
-import { throwIfAborted } from '../common/waiting.ts'
 import { drainsIn, encodeInstance, withDrains } from './drains.ts'
 import {
   checkDescription,

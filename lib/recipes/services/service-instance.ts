@@ -1,6 +1,6 @@
 /** The types and validation of service instances, as registered by providers and read by consumers. */
 import { isObject, namesOf, textOf } from '../../api/options/checks.ts'
-import { fromJson } from '../common/context.ts'
+import { fromJson } from '../common/json.ts'
 import type { Candidate } from './balancing.ts'
 
 /** Describes a service instance to register. */

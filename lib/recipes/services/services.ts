@@ -4,7 +4,8 @@
  * a local copy, without a round trip.
  */
 import { checkOptions } from '../../api/options/checks.ts'
-import { checkWaitOptions, startLongLived, type WaitOptions, waitWithin } from '../common/context.ts'
+import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
+import { startLongLived } from '../common/lifetime.ts'
 import { absolutePath, nodeName } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'

@@ -2,7 +2,9 @@
  * Publishes with znode operations below feature level 6. This code is permanent: after an offline upgrade, an ensemble
  * keeps the level of its old stores until its last voter has started.
  */
-import { ignoring, type RecipeContext, type RecipeSession } from '../common/context.ts'
+
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
 import { createIn } from '../common/parents.ts'
 import { nameOf, parentOf } from '../common/paths.ts'
 

@@ -6,20 +6,17 @@
 
 import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
 import type { MultiOperation } from '../../api/options/call-options.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import { abortNow, follow } from '../../base/aborts.ts'
+import { hasCode } from '../../base/errors.ts'
 import { sleep } from '../../base/sleep.ts'
-import {
-  DeduplicatedWarning,
-  hasCode,
-  hasEnded,
-  isConflict,
-  isOutage,
-  type RecipeContext,
-  retryThroughOutages,
-} from '../common/context.ts'
+import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
+import { isConflict, isOutage } from '../common/failures.ts'
+import { hasEnded } from '../common/lifetime.ts'
 import type { Mirror, MirrorChange } from '../common/mirror.ts'
 import { SessionScope } from '../common/node-watch.ts'
 import { ensureParent } from '../common/parents.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { enqueue, flushWrites, type WaiterNode } from '../locks/wait-queue.ts'
 import type { WorkersPaths } from './workers-tree.ts'
 

@@ -1,5 +1,5 @@
 /** Slows a worker's new jobs while the reserve (api/reserve.ts) is low, so that its workflows in progress can finish. */
-import type { RecipeContext } from '../common/context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 
 /** Some jobs still start, because the suspended jobs may be waiting for them. */
 const startIntervalMs = 60_000

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import type { RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { CoordError } from '../../../lib/base/errors.ts'
-import type { RecipeSession } from '../../../lib/recipes/common/context.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
 describe('a finished task', () => {

@@ -1,6 +1,6 @@
 /** Waiters must not miss a wake-up, even after losing a race or after a failed call. */
 import assert from 'node:assert/strict'
-import type { RecipeSession } from '../../../lib/recipes/common/context.ts'
+import type { RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { Semaphore } from '../../../lib/recipes/locks/semaphore.ts'
 import { SynchronousQueue } from '../../../lib/recipes/queues/synchronous-queue.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'

@@ -3,7 +3,7 @@
 import { textOfError } from '../../../api/errors/error-text.ts'
 import { isObject } from '../../../api/options/checks.ts'
 import { CoordError } from '../../../base/errors.ts'
-import { fromJson, toJson } from '../../common/context.ts'
+import { fromJson, toJson } from '../../common/json.ts'
 import { decodedName } from '../../common/paths.ts'
 import type { StepEntry } from './step-journal.ts'
 

@@ -1,8 +1,9 @@
 /** The interface between a job's run (job-run.ts) and its step runner. */
+
+import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
 import type { CoordError } from '../../../base/errors.ts'
 import type { HistoryReport } from '../../../core/jobs/reports.ts'
 import type { ChildRequest } from '../../../core/jobs/step-records.ts'
-import type { RecipeContext, RecipeSession } from '../../common/context.ts'
 import type { Progress } from '../job-progress.ts'
 
 /**

@@ -1,9 +1,10 @@
 /** Reads a job's step history (core/jobs/step-history.ts), for a run and for `job.steps()`. */
 
+import type { RecipeSession } from '../../../api/recipe-context.ts'
 import { isMissingNode } from '../../../api/results.ts'
 import { ownBytes } from '../../../base/bytes.ts'
 import { historyNameOf, keyIn, positionsIn, type StepRecord, stepNameMax } from '../../../core/jobs/step-records.ts'
-import type { NodeContent, RecipeSession } from '../../common/context.ts'
+import type { NodeContent } from '../../common/nodes.ts'
 import { childCount, readAll } from '../../common/parents.ts'
 import { below, decodedName, encodedName } from '../../common/paths.ts'
 import { type JobsPaths, splitRecord } from '../jobs-tree.ts'

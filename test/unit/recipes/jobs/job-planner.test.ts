@@ -1,6 +1,6 @@
 /** The writes that the planners for jobs and tasks compute from changes to the tree. */
 import assert from 'node:assert/strict'
-import { toJson } from '../../../../lib/recipes/common/context.ts'
+import { toJson } from '../../../../lib/recipes/common/json.ts'
 import type { MirrorChange, MirrorNode } from '../../../../lib/recipes/common/mirror.ts'
 import { JobPlanner } from '../../../../lib/recipes/jobs/fallback-planner.ts'
 import { jobsPathsOf, withRecord } from '../../../../lib/recipes/jobs/jobs-tree.ts'
