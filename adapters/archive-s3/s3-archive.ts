@@ -1,8 +1,8 @@
 /** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials are the client's job. */
 import { messageOf } from '../../lib/base/errors.ts'
 import { runPage } from '../../lib/base/paged-call.ts'
-import { unlessAborted } from '../../lib/base/sleep.ts'
 import type { Archive } from '../../lib/ports/index.ts'
+import { unlessAborted } from '../../lib/system/sleep.ts'
 
 /** The part of the class `S3` from `@aws-sdk/client-s3` that {@link s3Archive} uses. */
 export interface S3Api {

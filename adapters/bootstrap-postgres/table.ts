@@ -4,8 +4,8 @@
  */
 import { messageOf } from '../../lib/base/errors.ts'
 import { shown } from '../../lib/base/foreign-text.ts'
-import { unlessAborted } from '../../lib/base/sleep.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
+import { unlessAborted } from '../../lib/system/sleep.ts'
 import { type PostgresPool, queryWithTimeout } from './pool.ts'
 
 export interface Table {

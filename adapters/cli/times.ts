@@ -1,5 +1,5 @@
 /** Parses the values of time flags: a date, a timestamp as the CLI prints it, or an age such as `30m`. */
-import { wallNow } from '../../lib/base/ambient.ts'
+import { wallNow } from '../../lib/system/ambient.ts'
 import { UsageError } from './exits.ts'
 
 const unitMs = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const

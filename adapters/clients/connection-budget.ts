@@ -1,7 +1,7 @@
 /**
  * Limits the memory that a client's connection can consume in the member.
  *
- * - Until it is authenticated, a client may send only a few kilobytes. lib/base/pending-connections.ts limits the
+ * - Until it is authenticated, a client may send only a few kilobytes. lib/system/pending-connections.ts limits the
  *   number and lifetime of connections that have sent no `hello`, and logins.ts limits the application's `authenticate`
  *   calls.
  * - Partially received messages count towards the memory limit that all clients share. A connection that exceeds its

@@ -2,8 +2,9 @@
  * Limits the concurrency of the application's `authenticate` callback, which would otherwise be overloaded when all
  * clients reconnect at once after a restart. Logins beyond the limit wait in a FIFO queue.
  */
-import { withTimeout } from '../../lib/base/sleep.ts'
+
 import type { Clock } from '../../lib/ports/clock.ts'
+import { withTimeout } from '../../lib/system/sleep.ts'
 
 export interface LoginLimits {
   /** The maximum number of concurrent logins. */

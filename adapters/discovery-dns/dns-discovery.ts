@@ -9,9 +9,9 @@
 import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { shown } from '../../lib/base/foreign-text.ts'
-import { resolveHost } from '../../lib/base/host-lookup.ts'
-import { unlessAborted } from '../../lib/base/sleep.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
+import { resolveHost } from '../../lib/system/host-lookup.ts'
+import { unlessAborted } from '../../lib/system/sleep.ts'
 
 /** The DNS queries that {@link dnsDiscovery} makes. Supply an implementation to replace the system resolver. */
 export interface DnsResolver {

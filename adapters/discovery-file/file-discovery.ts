@@ -6,9 +6,10 @@
  * missing. Writers should replace the file atomically with a rename, because a partially written file lists only some
  * of the members.
  */
-import { readFile } from '../../lib/base/disk.ts'
+
 import { textOfFile } from '../../lib/base/text-file.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
+import { readFile } from '../../lib/system/disk.ts'
 
 /**
  * Creates a `Discovery` that reads member addresses, one per line, from the file at `path`.

@@ -4,7 +4,7 @@
  * `server.listening`.
  */
 import type { Server } from 'node:http'
-import { clearInterval, setInterval } from '../../lib/base/ambient.ts'
+import { clearInterval, setInterval } from '../../lib/system/ambient.ts'
 
 const pollIntervalMs = 100
 

@@ -1,6 +1,6 @@
 import type { LookupFunction } from 'node:net'
-import { lookupForDial } from '../../lib/base/host-lookup.ts'
-import { checkServerIdentity } from '../../lib/base/server-identity.ts'
+import { lookupForDial } from '../../lib/system/host-lookup.ts'
+import { checkServerIdentity } from '../../lib/system/server-identity.ts'
 
 /** Socket options for every outgoing connection: members, clients, the CLI and ZooKeeper connections. */
 export const commonDialOptions: {

@@ -1,6 +1,6 @@
 /** Translates the errors of `server.listen` into errors that suggest a remedy. */
 import { CoordError } from '../../lib/base/errors.ts'
-import { isWindows } from '../../lib/base/platform.ts'
+import { isWindows } from '../../lib/system/platform.ts'
 
 /**
  * Converts `EADDRINUSE` and `EACCES` to `COORD_ADDRESS_IN_USE`, and returns any other error unchanged. `hint` is

@@ -9,12 +9,12 @@
 import type { RecipeContext } from '../../lib/api/recipe-context.ts'
 import { dataBytesMax } from '../../lib/api/znodes.ts'
 import { IdQueue } from '../../lib/base/id-queue.ts'
-import { emitWarning } from '../../lib/base/warnings.ts'
 import type { Timer } from '../../lib/ports/clock.ts'
 import { DeduplicatedWarning } from '../../lib/recipes/common/deduplicated-warning.ts'
 import { isTransient } from '../../lib/recipes/common/failures.ts'
 import { hasEnded } from '../../lib/recipes/common/lifetime.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
+import { emitWarning } from '../../lib/system/warnings.ts'
 import { encodeBatch, type Fragment, sizeOf } from './batches.ts'
 
 const batchBytesMax = dataBytesMax / 2

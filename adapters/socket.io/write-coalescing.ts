@@ -5,8 +5,8 @@
  */
 import type { Socket as TcpSocket } from 'node:net'
 import type { Server, Socket } from 'socket.io'
-import { nextTick } from '../../lib/base/ambient.ts'
-import { corkForTurn } from '../../lib/base/cork.ts'
+import { nextTick } from '../../lib/system/ambient.ts'
+import { corkForTurn } from '../../lib/system/cork.ts'
 
 /** The path from an Engine.IO connection to its TCP socket. Only the `ws` transport has all of these properties. */
 interface Connection {

@@ -1,15 +1,15 @@
 /**
  * Keeps log writes fast when libuv's thread pool is saturated. Other file operations probe the pool first
- * (lib/base/disk.ts), which would add to the latency of every commit. A log write probes only if it is slow, and is then
+ * (lib/system/disk.ts), which would add to the latency of every commit. A log write probes only if it is slow, and is then
  * hedged: both the pool and a disk thread perform it. That is safe because they write the same bytes at an offset where
  * the write-ahead log writes nothing else.
  *
  * The pool's attempt can finish long after the commit. Until then, the file must be neither closed nor recycled.
  */
-import { clearTimeout, setTimeout } from '../../lib/base/ambient.ts'
-import { type Route, viaPool, viaThread } from '../../lib/base/disk.ts'
-import { hasDiskThreads } from '../../lib/base/disk-threads.ts'
-import { isPoolBusy, probePool } from '../../lib/base/thread-pool.ts'
+import { clearTimeout, setTimeout } from '../../lib/system/ambient.ts'
+import { type Route, viaPool, viaThread } from '../../lib/system/disk.ts'
+import { hasDiskThreads } from '../../lib/system/disk-threads.ts'
+import { isPoolBusy, probePool } from '../../lib/system/thread-pool.ts'
 
 /** A write that takes this long may be queued in the thread pool. */
 const slowWriteMs = 20

@@ -14,7 +14,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { isWindows } from '../../lib/base/platform.ts'
+import { isWindows } from '../../lib/system/platform.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 import type { Files, OpenFile, OpenMode } from './files.ts'
 import { newOwnerName, ownerName } from './layout.ts'

@@ -8,8 +8,8 @@
  * zxid that this member has acknowledged.
  */
 
-import { setImmediate } from '../../lib/base/ambient.ts'
 import type { Checkpoint, ChunkTaker, LogRecord } from '../../lib/ports/index.ts'
+import { setImmediate } from '../../lib/system/ambient.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 import { decodeChange, type WalChange } from './change.ts'
 import { readCheckpoint } from './checkpoint-file.ts'

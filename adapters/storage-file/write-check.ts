@@ -11,8 +11,8 @@
  * compares the file's inode and length.
  */
 import { closeSync, constants, fstatSync, openSync, readSync, statSync } from 'node:fs'
-import { isLinux } from '../../lib/base/platform.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
+import { isLinux } from '../../lib/system/platform.ts'
 
 /**
  * The number of leading bytes that are kept to recognize a write later. They hold the frame header, whose checksum

@@ -5,7 +5,7 @@
  * See storage-shared/store-fault.ts for the meaning of the codes.
  */
 import { CoordError, messageOf } from '../../lib/base/errors.ts'
-import { readOnlyAdvice } from '../../lib/base/file-systems.ts'
+import { readOnlyAdvice } from '../../lib/system/file-systems.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 
 /** A failure that lasts until the root database is closed and opened again. */

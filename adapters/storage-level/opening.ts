@@ -9,10 +9,10 @@
  */
 import { link, mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { removeFile } from '../../lib/base/busy-files.ts'
-import { isWindows } from '../../lib/base/platform.ts'
-import { syncDirectory } from '../../lib/base/sync-directory.ts'
 import { ignoreAbsence } from '../../lib/base/system-errors.ts'
+import { removeFile } from '../../lib/system/busy-files.ts'
+import { isWindows } from '../../lib/system/platform.ts'
+import { syncDirectory } from '../../lib/system/sync-directory.ts'
 import { currentManifest, isDatabaseFile, logsAmong, numberOf, requireCompleteDatabase } from './files.ts'
 
 /** The folder of the links. It is complete while it contains CURRENT. */

@@ -6,10 +6,10 @@
 import { randomBytes } from 'node:crypto'
 import { open, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout } from '../../lib/base/ambient.ts'
-import { removeFile } from '../../lib/base/busy-files.ts'
 import { messageOf } from '../../lib/base/errors.ts'
 import { ignoreAbsence } from '../../lib/base/system-errors.ts'
+import { setTimeout } from '../../lib/system/ambient.ts'
+import { removeFile } from '../../lib/system/busy-files.ts'
 import { NeedsReopening } from './failures.ts'
 import { logsAmong } from './files.ts'
 

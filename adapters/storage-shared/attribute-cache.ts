@@ -3,9 +3,9 @@
  * (`acregmax`), so a check based on `stat` can miss changes by another host. Opening a file forces the NFS client to
  * revalidate the file with the server (close-to-open consistency).
  */
-import { open } from '../../lib/base/disk.ts'
-import { identifyFileSystem } from '../../lib/base/file-systems.ts'
-import { isLinux } from '../../lib/base/platform.ts'
+import { open } from '../../lib/system/disk.ts'
+import { identifyFileSystem } from '../../lib/system/file-systems.ts'
+import { isLinux } from '../../lib/system/platform.ts'
 
 /**
  * Whether `stat` may return stale results in `directory`. An unknown file system is assumed to cache attributes. Only

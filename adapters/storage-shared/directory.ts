@@ -1,9 +1,9 @@
 /** Creates the directory of a store. */
 
 import { dirname } from 'node:path'
-import { hasType, mkdir, stat } from '../../lib/base/disk.ts'
-import { syncDirectory } from '../../lib/base/sync-directory.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
+import { hasType, mkdir, stat } from '../../lib/system/disk.ts'
+import { syncDirectory } from '../../lib/system/sync-directory.ts'
 
 /**
  * Durably creates `directory`, an absolute path, unless it exists. The directory is accessible only to the current

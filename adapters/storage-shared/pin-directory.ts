@@ -5,8 +5,8 @@
  * On macOS and the BSDs, the directory is opened with `O_EXLOCK`, so the descriptor is the lock itself.
  */
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, statSync } from 'node:fs'
-import { exclusiveOpenFlags, isWindows } from '../../lib/base/platform.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
+import { exclusiveOpenFlags, isWindows } from '../../lib/system/platform.ts'
 import { type HeldLock, lockedError, noLock } from './held-lock.ts'
 
 export interface PinnedDirectory extends HeldLock {

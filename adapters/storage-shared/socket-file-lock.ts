@@ -3,10 +3,11 @@
  * a cleaner can delete a file, and two processes can replace a stale file simultaneously. On macOS, they supplement the
  * lock on the directory itself (pin-directory.ts).
  */
-import { chmod, unlink } from '../../lib/base/disk.ts'
+
 import { hasCode } from '../../lib/base/errors.ts'
-import { dial, localAddress } from '../../lib/base/local-socket.ts'
 import { isAbsent, isDenied } from '../../lib/base/system-errors.ts'
+import { chmod, unlink } from '../../lib/system/disk.ts'
+import { dial, localAddress } from '../../lib/system/local-socket.ts'
 import { type HeldLock, lockedError, noLock } from './held-lock.ts'
 import { listen } from './socket-lock.ts'
 

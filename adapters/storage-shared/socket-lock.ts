@@ -3,8 +3,8 @@
  * process exits, even after SIGKILL. The sockets serve no connections and do not keep the process alive.
  */
 import { createServer } from 'node:net'
-import { hasUnreachableListener, localAddresses } from '../../lib/base/local-socket.ts'
-import { isWindows } from '../../lib/base/platform.ts'
+import { hasUnreachableListener, localAddresses } from '../../lib/system/local-socket.ts'
+import { isWindows } from '../../lib/system/platform.ts'
 import { type HeldLock, lockedError, releaseAll } from './held-lock.ts'
 
 /** Acquires the lock `name` by listening on each of its abstract sockets (Linux) or on its named pipe (Windows). */

@@ -1,9 +1,9 @@
 /** Measures the disk space of a store's directory. */
 import type { StatsFs } from 'node:fs'
 import { join } from 'node:path'
-import { readdir, readFile, stat, statfs } from '../../lib/base/disk.ts'
-import { mayInspectSystem } from '../../lib/base/platform.ts'
 import type { StorageSpace } from '../../lib/ports/storage.ts'
+import { readdir, readFile, stat, statfs } from '../../lib/system/disk.ts'
+import { mayInspectSystem } from '../../lib/system/platform.ts'
 
 export type DirectorySpace = Omit<StorageSpace, 'logReserveBytes'>
 

@@ -5,9 +5,10 @@
  * returned certificates. If the function fails or returns certificates that peers would reject, the last good
  * certificates stay in use.
  */
-import { clearInterval, setInterval, wallNow } from '../../lib/base/ambient.ts'
+
 import { messageOf } from '../../lib/base/errors.ts'
-import { withTimeout } from '../../lib/base/sleep.ts'
+import { clearInterval, setInterval, wallNow } from '../../lib/system/ambient.ts'
+import { withTimeout } from '../../lib/system/sleep.ts'
 import { requireReadableTls } from '../http-shared/pem.ts'
 import { CertificateChain } from './certificate-validity.ts'
 import type { TlsOptions } from './limits.ts'

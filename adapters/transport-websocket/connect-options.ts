@@ -1,7 +1,7 @@
 /** TCP and TLS options for connections to a member's address. */
 import { isIP } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
-import { checkServerIdentity } from '../../lib/base/server-identity.ts'
+import { checkServerIdentity } from '../../lib/system/server-identity.ts'
 import { commonDialOptions } from '../http-shared/dial-options.ts'
 import type { TlsOptions } from './limits.ts'
 

@@ -8,8 +8,8 @@
 import cluster from 'node:cluster'
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
-import { monotonicNow } from '../../lib/base/ambient.ts'
 import { CoordError } from '../../lib/base/errors.ts'
+import { monotonicNow } from '../../lib/system/ambient.ts'
 import { listenError } from '../http-shared/listen-error.ts'
 import { sleep } from './sleep.ts'
 

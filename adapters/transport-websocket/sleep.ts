@@ -1,5 +1,5 @@
-import { clearTimeout, setTimeout } from '../../lib/base/ambient.ts'
-import { sleep as pauseBy, type Timers } from '../../lib/base/sleep.ts'
+import { clearTimeout, setTimeout } from '../../lib/system/ambient.ts'
+import { sleep as pauseBy, type Timers } from '../../lib/system/sleep.ts'
 
 export const timers: Timers = {
   setTimer: (delayMs, callback) => {

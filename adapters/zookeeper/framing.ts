@@ -1,7 +1,7 @@
 /** Frames ZooKeeper packets on a stream, each with a four-byte length prefix. */
 import type { Socket } from 'node:net'
-import { nextTick } from '../../lib/base/ambient.ts'
 import { FrameReader as LengthReader } from '../../lib/remote/protocol/frame-reader.ts'
+import { nextTick } from '../../lib/system/ambient.ts'
 import { JuteWriter, MarshallingError } from './jute.ts'
 
 const lengthBytes = 4

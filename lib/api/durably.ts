@@ -1,6 +1,6 @@
 /** Waiting for the archive: `Client.durably`, and the waits that keep a job's side effects behind the archive. */
 import { CoordError, hasCode, messageOf } from '../base/errors.ts'
-import { sleep, type Timers } from '../base/sleep.ts'
+import { sleep, type Timers } from '../system/sleep.ts'
 import type { CallOptions } from './options/call-options.ts'
 import type { RecipeSession } from './recipe-context.ts'
 import { throwIfAborted } from './waiting/waiting.ts'

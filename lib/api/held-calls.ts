@@ -2,8 +2,9 @@
  * Holds a new session's calls back while only registrations keep its lost session alive. The registrations move first,
  * the lost session then ends, and the calls do not meet its other nodes.
  */
-import { onAbort } from '../base/aborts.ts'
+
 import type { Clock, Timer } from '../ports/clock.ts'
+import { onAbort } from '../system/aborts.ts'
 import type { CallBody } from './session-calls.ts'
 
 /** How long calls are held once the session is connected. They can meet the old nodes afterwards. */

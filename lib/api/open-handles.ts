@@ -2,7 +2,7 @@
  * Tracks the open handles, such as locks, watches and caches, that must be closed when their client closes. Objects
  * that hold no resources are not tracked, so they can be garbage collected.
  */
-import { emitWarning } from '../base/warnings.ts'
+import { emitWarning } from '../system/warnings.ts'
 
 /**
  * The number of open handles of one class that triggers a leak warning. Reaching it usually means that the application

@@ -3,9 +3,7 @@
  * The proxy is also used in the process that hosts a shared member.
  */
 
-import { every } from '../base/coalesced-task.ts'
 import { CoordError } from '../base/errors.ts'
-import { sleep, unlessAborted } from '../base/sleep.ts'
 import { type Zxid, zxidZero } from '../base/zxid.ts'
 import { type CoordMember, EnsembleMember } from '../coord/ensemble-member.ts'
 import { RemoteOperatorChannel } from '../operator/remote-operator-channel.ts'
@@ -20,6 +18,8 @@ import type { MemberMetrics } from '../runtime/metrics.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
 import { LagAwareTimer } from '../runtime/time/lag-aware-timer.ts'
 import { StallWatch } from '../runtime/time/stall-watch.ts'
+import { every } from '../system/coalesced-task.ts'
+import { sleep, unlessAborted } from '../system/sleep.ts'
 import { type ChannelRequest, type MemberView, type Settled, statusMessage } from './member-view.ts'
 
 /** The thread or process that runs the member, as seen by the proxy. */

@@ -1,12 +1,12 @@
 /** Downloads a snapshot from a remote member, and writes it atomically to a local file. */
 import type { FileHandle } from 'node:fs/promises'
-import { writeOutputFile } from '../base/output-file.ts'
 import {
   type SnapshotFileOptions,
   type SnapshotInfo,
   snapshotFailure,
   verifySnapshotFile,
 } from '../runtime/store/snapshot-file.ts'
+import { writeOutputFile } from '../system/output-file.ts'
 import type { TimedOperatorCall } from './server.ts'
 
 /** The timeout for taking the snapshot, which allows for a large tree and a slow disk. */

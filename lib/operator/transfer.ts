@@ -1,7 +1,7 @@
 /** Transfers leadership, and waits until the new leader is serving. */
 import { CoordError } from '../base/errors.ts'
-import { sleep } from '../base/sleep.ts'
 import type { Clock } from '../ports/clock.ts'
+import { sleep } from '../system/sleep.ts'
 import { type ChangeReport, changed, unchanged } from './change-report.ts'
 import type { OperatorCall } from './server.ts'
 

@@ -5,8 +5,8 @@
  */
 
 import { channel } from 'node:diagnostics_channel'
-import type { WarningCode } from '../base/warnings.ts'
 import type { SessionLoss } from '../ports/session-link.ts'
+import type { WarningCode } from '../system/warnings.ts'
 import type { AuditRecord } from './sessions/audit-trail.ts'
 
 /** Identifies a member in a diagnostic message. */

@@ -1,6 +1,6 @@
 /** Warns of conditions that endanger an ensemble which is still serving. Each is reported once while it lasts. */
 import { missingLinkText, otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
-import type { WarningCode } from '../base/warnings.ts'
+import type { WarningCode } from '../system/warnings.ts'
 import type { MemberExplanation } from './explanation.ts'
 
 interface Condition {

@@ -1,7 +1,7 @@
 /** The production source of randomness: cryptographically secure bytes, and `Math.random` for jitter. */
 import { randomBytes } from 'node:crypto'
-import { setImmediate } from '../base/ambient.ts'
 import type { Entropy } from '../ports/entropy.ts'
+import { setImmediate } from '../system/ambient.ts'
 
 /** The number of random bytes generated at once. Generating this many takes about as long as generating one. */
 const poolBytes = 1024

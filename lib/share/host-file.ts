@@ -9,8 +9,8 @@
  *   lock when the process exits. A refused connection alone is not proof, because a full backlog also causes refusals.
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
-import { readFile } from '../base/disk.ts'
-import { exclusiveOpenFlags } from '../base/platform.ts'
+import { readFile } from '../system/disk.ts'
+import { exclusiveOpenFlags } from '../system/platform.ts'
 
 /**
  * Creates and locks a file that contains the host's socket address. Returns a function that releases the lock, after

@@ -5,8 +5,8 @@
 
 import { join } from 'node:path'
 import { pushAll } from '../base/arrays.ts'
-import { chmod, type FileStats, hasType, lstat, readdir } from '../base/disk.ts'
 import { isAbsent } from '../base/system-errors.ts'
+import { chmod, type FileStats, hasType, lstat, readdir } from '../system/disk.ts'
 
 const setGroupId = 0o2000
 const sticky = 0o1000

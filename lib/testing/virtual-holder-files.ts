@@ -2,7 +2,7 @@
  * Simulates a machine's holder files, which list the sessions that may hold locks so that the next process can wait for
  * them after a restart. The files outlive processes, and a simulated machine runs one process at a time.
  */
-import type { Endpoint } from '../base/endpoint.ts'
+
 import type {
   EndpointClaim,
   EndpointClaimHandlers,
@@ -11,6 +11,7 @@ import type {
   HolderFiles,
   OwnHolderFile,
 } from '../runtime/grace/holder-files.ts'
+import type { Endpoint } from '../system/endpoint.ts'
 import type { Scheduler } from './scheduler.ts'
 
 export class VirtualHolderFiles implements HolderFiles {

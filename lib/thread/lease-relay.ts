@@ -5,9 +5,9 @@
  * (the `thread` option), which the worker thread loads itself.
  */
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
-import { onAbort } from '../base/aborts.ts'
 import { messageOf } from '../base/errors.ts'
 import type { BootstrapLease } from '../ports/bootstrap-lease.ts'
+import { onAbort } from '../system/aborts.ts'
 
 /** The part of the relay that is transferred to the member's thread. */
 export interface LeaseEndpoint {

@@ -6,8 +6,9 @@
  * main thread therefore also publishes the suspension time that it has added. A stale value makes the reader
  * underestimate the time, but never overestimate it.
  */
-import { every } from '../base/coalesced-task.ts'
+
 import type { Clock, Timer } from '../ports/clock.ts'
+import { every } from '../system/coalesced-task.ts'
 
 /**
  * The size of the shared memory, which holds two 64-bit integers: the time of the main thread's last event-loop turn,

@@ -1,12 +1,12 @@
 /** Reports the member's status and diagnostics from the member's thread to the main thread. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { CoalescedTask, every } from '../base/coalesced-task.ts'
 import { type MemberView, viewOf } from '../member-proxy/member-view.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DurationName } from '../ports/metrics.ts'
 import type { Channel } from '../remote/protocol/channel.ts'
 import type { DiagnosticName } from '../runtime/diagnostics.ts'
 import type { Member, MemberInfo } from '../runtime/member.ts'
+import { CoalescedTask, every } from '../system/coalesced-task.ts'
 import type { ThreadReport } from './messages.ts'
 
 /**

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
-import { isCompiledBunBinary } from '../base/platform.ts'
+import { isCompiledBunBinary } from '../system/platform.ts'
 import { type ThreadData, threadStartError } from './messages.ts'
 import loadWorkerSource from './worker-loader.cjs'
 import { workerOptions } from './worker-options.ts'

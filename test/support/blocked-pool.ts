@@ -1,7 +1,7 @@
 /** Occupies libuv's thread pool, as a burst of password hashes does, but without using a core. */
 import { execFileSync } from 'node:child_process'
 import { closeSync, constants, open, openSync } from 'node:fs'
-import { setProbing } from '../../lib/base/thread-pool.ts'
+import { setProbing } from '../../lib/system/thread-pool.ts'
 
 /** Blocks every thread of the pool on a new FIFO at `path`, until the result is disposed. */
 export function blockPool(path: string): AsyncDisposable {

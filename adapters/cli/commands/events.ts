@@ -1,7 +1,8 @@
 /** The `events` command, which lists recent member events and operator actions. */
-import { setTimeout } from '../../../lib/base/ambient.ts'
+
 import { maxOf } from '../../../lib/base/arrays.ts'
 import type { EventView } from '../../../lib/operator/shapes.ts'
+import { setTimeout } from '../../../lib/system/ambient.ts'
 import type { Run } from '../command.ts'
 import { safe, timeText } from '../text.ts'
 import { whyText } from './history.ts'

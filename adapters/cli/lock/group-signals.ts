@@ -6,7 +6,7 @@
  * the report after it has handled its own pending signals. Messages keep their order, so its request to forward the
  * same signal arrives before the acknowledgement, however long either process was stalled.
  */
-import { setImmediate, setTimeout } from '../../../lib/base/ambient.ts'
+import { setImmediate, setTimeout } from '../../../lib/system/ambient.ts'
 
 /** The time allowed for a sender that signals processes one by one, as systemd does, to reach the other process. */
 const senderMs = 20

@@ -2,8 +2,8 @@
  * The IPC messages between the CLI process and the keeper (keeper.ts), the child process that holds the lock. Also
  * defines the clock that both processes use.
  */
-import { threadsNow } from '../../../lib/base/ambient.ts'
-import { hasSystemWideHrtime, isLinux, systemUptime } from '../../../lib/base/platform.ts'
+import { threadsNow } from '../../../lib/system/ambient.ts'
+import { hasSystemWideHrtime, isLinux, systemUptime } from '../../../lib/system/platform.ts'
 import type { Flags } from '../command.ts'
 
 /** The command-line argument that makes the CLI's entry script run as the child process that holds the lock. */

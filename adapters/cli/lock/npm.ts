@@ -3,7 +3,7 @@
  * which exits without passing it on. The exit of that shell is therefore treated as SIGTERM.
  */
 import { readFileSync } from 'node:fs'
-import { clearInterval, setInterval } from '../../../lib/base/ambient.ts'
+import { clearInterval, setInterval } from '../../../lib/system/ambient.ts'
 import { afterPendingSignals } from './group-signals.ts'
 
 const pollIntervalMs = 100

@@ -7,8 +7,8 @@
  */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
-import { isLinux, isRunning, isWindows } from '../../../lib/base/platform.ts'
 import { codeOf, isAbsent, isDenied } from '../../../lib/base/system-errors.ts'
+import { isLinux, isRunning, isWindows } from '../../../lib/system/platform.ts'
 
 export interface CommandProcess {
   readonly pid: number

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { win32 } from 'node:path'
-import { isWindows } from '../../../lib/base/platform.ts'
+import { isWindows } from '../../../lib/system/platform.ts'
 
 export function startCommand(command: string, words: readonly string[], env: NodeJS.ProcessEnv): ChildProcess {
   const script = isWindows() ? scriptOf(command, process.env) : undefined

@@ -1,5 +1,5 @@
-/** The browser replacement for lib/base/ambient.ts, which wraps the platform's globals. */
-import type { ContextStorage } from '../../../lib/base/ambient.ts'
+/** The browser replacement for lib/system/ambient.ts, which wraps the platform's globals. */
+import type { ContextStorage } from '../../../lib/system/ambient.ts'
 
 export const queueMicrotask: (callback: () => void) => void = globalThis.queueMicrotask.bind(globalThis)
 

@@ -11,7 +11,7 @@ const here = import.meta.dirname
 
 /** Maps the absolute path of each Node.js-specific source module to its browser replacement. */
 const substitutes: ReadonlyMap<string, string> = new Map([
-  [resolve(root, 'lib/base/ambient.ts'), 'ambient.ts'],
+  [resolve(root, 'lib/system/ambient.ts'), 'ambient.ts'],
   [resolve(root, 'lib/base/bytes.ts'), 'bytes.ts'],
   [resolve(root, 'lib/api/events/emitter.ts'), 'events.ts'],
   [resolve(root, 'lib/api/values/cbor.ts'), 'late-cbor.ts'],

@@ -10,7 +10,7 @@ import { loadCbor } from './late-cbor.ts'
 import { PageLifecycle } from './page-lifecycle.ts'
 
 export { CoordError } from '../../../lib/base/errors.ts'
-export { setWarningHandler } from '../../../lib/base/warnings.ts'
+export { setWarningHandler } from '../../../lib/system/warnings.ts'
 
 type WebSocketClass = new (url: string, protocols: readonly string[]) => StandardWebSocket
 

@@ -3,7 +3,7 @@
  * keep using the client, but no new leadership terms, tasks or queue items are accepted.
  */
 
-import { sleep } from '../../base/sleep.ts'
+import { sleep } from '../../system/sleep.ts'
 import { atMost } from '../waiting/at-most.ts'
 import { closeFromAnywhere, excuseRuns, type HasRunningWork, handBackMsMax, ownRunWaitMs } from './own-close.ts'
 import type { DrainSignals, Shutdown } from './shutdown.ts'

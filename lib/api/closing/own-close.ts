@@ -6,8 +6,9 @@
  * tell. Such a run must get the time that `close()` promises to running work: the worker's grace period, or the
  * client's timeout. The caller may then exit instead of returning, so the handle first makes an exit harmless.
  */
-import { abortNow } from '../../base/aborts.ts'
+
 import type { Clock } from '../../ports/clock.ts'
+import { abortNow } from '../../system/aborts.ts'
 import { currentScope, inScope, type ScopedRun } from '../work-scope.ts'
 
 /** How long a call waits for its own run if closing has no grace period. */

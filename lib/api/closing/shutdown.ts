@@ -13,8 +13,9 @@
  *
  * Leaving the ensemble adds time to the last two phases. The member then flushes its store and its archive.
  */
-import { abortNow, onAbort, whenAborted } from '../../base/aborts.ts'
+
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { abortNow, onAbort, whenAborted } from '../../system/aborts.ts'
 import { atMost } from '../waiting/at-most.ts'
 
 const phases = ['finish', 'stop', 'return', 'release', 'detach', 'depart'] as const

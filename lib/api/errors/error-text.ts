@@ -1,5 +1,5 @@
 /** Describes thrown values for dead letters, histories and warnings, including the errors that caused them. */
-import { describeValue } from '../../base/ambient.ts'
+import { describeValue } from '../../system/ambient.ts'
 
 /** The maximum number of errors in one description. Causes can be cyclic, and `errors` can have thousands of entries. */
 const errorsMax = 8

@@ -3,8 +3,9 @@
  * created there contains only library frames. If the error is instead created in a `then` callback of the promise that
  * the caller awaits, V8 appends the awaiting async functions to the trace. This adds no overhead to successful calls.
  */
-import { queueMicrotask } from '../../base/ambient.ts'
+
 import { CoordError } from '../../base/errors.ts'
+import { queueMicrotask } from '../../system/ambient.ts'
 
 /**
  * The minimum value of `Error.stackTraceLimit` while the library creates an error. Node's default of 10 could be used

@@ -1,9 +1,9 @@
 /** Emits events to application listeners, and reports background errors that no caller is awaiting. */
 
 import type { EventEmitter } from 'node:events'
-import { inContext } from '../../base/ambient.ts'
-import { callListener } from '../../base/call-listener.ts'
-import { emitWarning, type WarningCode } from '../../base/warnings.ts'
+import { inContext } from '../../system/ambient.ts'
+import { callListener } from '../../system/call-listener.ts'
+import { emitWarning, type WarningCode } from '../../system/warnings.ts'
 import { stackOfError, textOfError } from '../errors/error-text.ts'
 
 export { textOfError }

@@ -4,7 +4,7 @@
  * request.
  */
 import { EventEmitter } from 'node:events'
-import { inContext } from '../../base/ambient.ts'
+import { inContext } from '../../system/ambient.ts'
 import { inEmittedTrace } from '../trace-context.ts'
 
 type Listener = ((...args: unknown[]) => unknown) & { listener?: Listener }

@@ -1,7 +1,7 @@
 /** A FIFO queue that spreads the delivery of many or slow items over several event-loop turns (turn-budget.ts). */
 
-import { callListener } from '../../base/call-listener.ts'
 import { IdQueue } from '../../base/id-queue.ts'
+import { callListener } from '../../system/call-listener.ts'
 import type { TurnBudget } from './turn-budget.ts'
 
 export class PacedQueue<T> {

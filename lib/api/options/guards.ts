@@ -3,7 +3,7 @@
  * without a version. Such a write is unconditional, which is rarely intended. It cannot be rejected, because released
  * programs may rely on it.
  */
-import { emitWarning } from '../../base/warnings.ts'
+import { emitWarning } from '../../system/warnings.ts'
 
 const advice = {
   version: 'Check the version before the call. To match any version, omit the option or pass -1.',

@@ -3,8 +3,8 @@
  * wait early.
  */
 
-import { whenAborted } from '../../base/aborts.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { whenAborted } from '../../system/aborts.ts'
 import type { CloseOptions } from '../options/closing.ts'
 import { abortError } from '../results.ts'
 import { untilAborted } from './waiting.ts'

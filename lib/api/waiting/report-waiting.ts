@@ -1,7 +1,8 @@
 /** Reports the reason for a long wait to an application listener or as a process warning. */
-import { emitWarning } from '../../base/warnings.ts'
+
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { SessionState } from '../../ports/session-link.ts'
+import { emitWarning } from '../../system/warnings.ts'
 import { asListener } from '../events/emit.ts'
 
 /**

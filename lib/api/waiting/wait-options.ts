@@ -1,7 +1,7 @@
 /** The options `timeoutMs` and `signal`, which the calls that can wait indefinitely share. */
 import { CoordError } from '../../base/errors.ts'
-import { emitWarning } from '../../base/warnings.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { emitWarning } from '../../system/warnings.ts'
 import { checkOptions, isObject, isPlain, namesOf, requireMs } from '../options/checks.ts'
 import { withDeadline } from './waiting.ts'
 

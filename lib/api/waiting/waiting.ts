@@ -1,7 +1,7 @@
 /** Helpers for waiting with abort signals and deadlines. */
 
-import { abortNow, follow, onAbort, whenAborted } from '../../base/aborts.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { abortNow, follow, onAbort, whenAborted } from '../../system/aborts.ts'
 import { rethrow } from '../errors/traced.ts'
 import { abortError } from '../results.ts'
 

@@ -3,7 +3,7 @@
  * relative to the client's namespace and runs in the async context in which it was registered. The listener is not
  * called after the client has closed, even if the session stays open.
  */
-import { inContext } from '../../base/ambient.ts'
+import { inContext } from '../../system/ambient.ts'
 import type { WatchListener } from '../options/call-options.ts'
 import { withJson } from '../results.ts'
 

@@ -1,10 +1,10 @@
 /** The async iterator behind `watch()`. It pulls events from the member on demand. */
 
-import { abortNow, whenAborted } from '../../base/aborts.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Consistency, WatchEvent as NodeEvent, StreamEvent, StreamRequest } from '../../ports/session-link.ts'
+import { abortNow, whenAborted } from '../../system/aborts.ts'
 import { traced } from '../errors/traced.ts'
 import type { CallOptions } from '../options/call-options.ts'
 import { isObject } from '../options/checks.ts'

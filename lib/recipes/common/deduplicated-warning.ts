@@ -1,7 +1,7 @@
 /** A warning for an error that recurs while a recipe retries. */
 import { textOfError, warnOf } from '../../api/events/emit.ts'
 import { CoordError } from '../../base/errors.ts'
-import type { WarningCode } from '../../base/warnings.ts'
+import type { WarningCode } from '../../system/warnings.ts'
 
 /**
  * Emits a single warning for a recurring error. Warns again only after `reset` or for a different error. Intended for

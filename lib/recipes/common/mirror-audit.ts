@@ -6,7 +6,7 @@
 import { yieldIfNeeded } from '../../api/events/slices.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { hasCode } from '../../base/errors.ts'
-import { sleep } from '../../base/sleep.ts'
+import { sleep } from '../../system/sleep.ts'
 import type { DeduplicatedWarning } from './deduplicated-warning.ts'
 import type { NodeContent, Stat } from './nodes.ts'
 

@@ -4,8 +4,8 @@
  */
 import type { WatchListener } from '../../api/options/call-options.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { abortNow, follow } from '../../base/aborts.ts'
 import { hasCode } from '../../base/errors.ts'
+import { abortNow, follow } from '../../system/aborts.ts'
 import { hasEnded as isClientOver } from './lifetime.ts'
 import { backOff } from './waiting.ts'
 

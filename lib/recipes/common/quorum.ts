@@ -2,8 +2,8 @@
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { atMost } from '../../api/waiting/at-most.ts'
 import { throwIfAborted } from '../../api/waiting/waiting.ts'
-import { whenAborted } from '../../base/aborts.ts'
 import { CoordError } from '../../base/errors.ts'
+import { whenAborted } from '../../system/aborts.ts'
 import { hasEnded, isAlive, sessionEndedError } from './lifetime.ts'
 import type { Limiter } from './waiting.ts'
 

@@ -3,7 +3,7 @@
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { PromiseQueue, throwIfAborted } from '../../api/waiting/waiting.ts'
 import { backoffMs } from '../../base/backoff.ts'
-import { sleep } from '../../base/sleep.ts'
+import { sleep } from '../../system/sleep.ts'
 
 /** Limits the number of concurrent jobs. Starting thousands of jobs in one turn would block the event loop. */
 export class Limiter {

@@ -1,7 +1,7 @@
 /** Limits a recipe's recurring warning to one in ten minutes. */
 import { warnOf } from '../../api/events/emit.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import type { WarningCode } from '../../base/warnings.ts'
+import type { WarningCode } from '../../system/warnings.ts'
 
 /**
  * The paths that each client has recently warned about. This deduplicates warnings when thousands of calls are waiting

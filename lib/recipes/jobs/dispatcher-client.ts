@@ -5,8 +5,8 @@
  */
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { abortNow } from '../../base/aborts.ts'
 import { hasCode } from '../../base/errors.ts'
+import { abortNow } from '../../system/aborts.ts'
 import { ensureParent } from '../common/parents.ts'
 import { retryThroughOutages } from '../common/retries.ts'
 import { backOff } from '../common/waiting.ts'

@@ -7,7 +7,7 @@
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { canDecide } from '../../api/recipe-context.ts'
-import { sleep } from '../../base/sleep.ts'
+import { sleep } from '../../system/sleep.ts'
 import { isAlive } from '../common/lifetime.ts'
 import { Mirror } from '../common/mirror.ts'
 import type { RunningLimits } from '../workers/assignment.ts'

@@ -6,7 +6,7 @@ import type { MultiOperation, MultiOptions } from '../../api/options/call-option
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { hasCode } from '../../base/errors.ts'
-import { sleep } from '../../base/sleep.ts'
+import { sleep } from '../../system/sleep.ts'
 import { isConflict, isOutage } from '../common/failures.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { hasEnded, openSession } from '../common/lifetime.ts'

@@ -5,7 +5,7 @@
 
 import { Cron } from 'croner'
 import { checkOptions, isObject, roundMs, textOf } from '../../api/options/checks.ts'
-import { emitWarning } from '../../base/warnings.ts'
+import { emitWarning } from '../../system/warnings.ts'
 import { rejectAwsDialect } from './cron-dialects.ts'
 
 /**

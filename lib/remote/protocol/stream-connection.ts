@@ -1,9 +1,9 @@
 /** A `Connection` over a byte stream such as a Unix socket. Each frame has a four-byte length prefix. */
 import type { Socket } from 'node:net'
-import { nextTick } from '../../base/ambient.ts'
 import { setUint32 } from '../../base/bytes.ts'
-import { corkForTurn } from '../../base/cork.ts'
 import type { Connection, ConnectionHandlers } from '../../ports/transport.ts'
+import { nextTick } from '../../system/ambient.ts'
+import { corkForTurn } from '../../system/cork.ts'
 import { FrameReader } from './frame-reader.ts'
 
 const headBytes = 4

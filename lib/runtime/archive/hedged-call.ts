@@ -2,9 +2,10 @@
  * Repeats an idempotent request that fails or is slow, and takes the first result. At most two requests are pending: the
  * oldest, which may merely be slow, and the latest repetition.
  */
-import { abortNow, onAbort } from '../../base/aborts.ts'
+
 import { type BackoffRange, backoffMs } from '../../base/backoff.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { abortNow, onAbort } from '../../system/aborts.ts'
 
 export interface HedgeOptions {
   readonly clock: Clock

@@ -1,10 +1,11 @@
 /** Uploads a snapshot of a member's state in parts, while the member keeps serving. */
-import { sleep } from '../../base/sleep.ts'
+
 import type { Zxid } from '../../base/zxid.ts'
 import type { Peer } from '../../core/peer.ts'
 import type { FrozenState } from '../../core/tree/frozen-state.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Entropy } from '../../ports/entropy.ts'
+import { sleep } from '../../system/sleep.ts'
 import { freezeRetryMs, writeSnapshot } from '../store/snapshot-file.ts'
 import { encodeHead, formatName, type Head, objectBytes } from './layout.ts'
 

@@ -4,8 +4,8 @@
  * at zero in every thread.
  */
 import { uptime } from 'node:os'
-import { threadsNow } from '../../base/ambient.ts'
-import { hasSystemWideHrtime } from '../../base/platform.ts'
+import { threadsNow } from '../../system/ambient.ts'
+import { hasSystemWideHrtime } from '../../system/platform.ts'
 
 export interface HolderFileClock {
   /** A suffix for the clock id, which prevents timestamps from different kinds of clock from being compared. */

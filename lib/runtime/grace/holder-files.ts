@@ -1,14 +1,15 @@
 /**
  * The interfaces through which a process learns about locks granted by the previous process at the same endpoint
- * (base/endpoint.ts).
+ * (system/endpoint.ts).
  *
  * - A member claims its endpoints for as long as it runs. The next process at a port therefore waits for the previous
  *   process to exit, even if that process has closed the port and is only finishing its work.
  * - While a member's clients own ephemeral nodes, the member lists their sessions in a holder file. The next process
  *   reads the file after the writer has exited.
  */
-import type { Endpoint } from '../../base/endpoint.ts'
+
 import type { Zxid } from '../../base/zxid.ts'
+import type { Endpoint } from '../../system/endpoint.ts'
 
 /**
  * The maximum time by which the timestamp in the lock holder file may lag behind the last confirmed session

@@ -245,7 +245,7 @@ export class PreviousProcesses {
 
 /**
  * Whether the endpoint is a server's port or socket. The name formats are defined by `endpointOfServer`
- * (base/endpoint.ts).
+ * (system/endpoint.ts).
  */
 function isServerEndpoint(name: string): boolean {
   return name.startsWith('port ') || name.startsWith('socket ')

@@ -8,9 +8,9 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { removeQuietly, textOfOwnFile } from '../../base/own-file.ts'
-import { isLinux, isRunning, mayInspectSystem } from '../../base/platform.ts'
 import { isAbsent, isDenied } from '../../base/system-errors.ts'
+import { removeQuietly, textOfOwnFile } from '../../system/own-file.ts'
+import { isLinux, isRunning, mayInspectSystem } from '../../system/platform.ts'
 import { warnOfUnprotectedRestart } from './unprotected-restart.ts'
 
 const namePattern = /^coord-sole-(\d+)-(\d+)-[\da-f]+$/

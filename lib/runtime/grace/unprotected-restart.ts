@@ -4,7 +4,7 @@
  */
 
 import { messageOf } from '../../base/errors.ts'
-import { emitWarning } from '../../base/warnings.ts'
+import { emitWarning } from '../../system/warnings.ts'
 
 const reported = new Set<string>()
 

@@ -8,8 +8,8 @@
  */
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout, wallNow } from '../../base/ambient.ts'
-import { removeQuietly } from '../../base/own-file.ts'
+import { setTimeout, wallNow } from '../../system/ambient.ts'
+import { removeQuietly } from '../../system/own-file.ts'
 
 const hourMs = 3_600_000
 

@@ -4,7 +4,7 @@
  * descriptor, a closed connection) proves nothing.
  */
 import type { Socket } from 'node:net'
-import { dial } from '../../base/local-socket.ts'
+import { dial } from '../../system/local-socket.ts'
 import { fingerprintOf, type LivenessSocket, livenessPrefix } from './incarnation.ts'
 import type { LivenessFiles } from './liveness-sweep.ts'
 

@@ -1,6 +1,7 @@
 /** The production liveness probe. It identifies a process run by the string `<incarnation>:<crashDelayMs>`. */
-import { commonFolder, hasOneProcessTable } from '../../base/platform.ts'
+
 import type { Clock } from '../../ports/clock.ts'
+import { commonFolder, hasOneProcessTable } from '../../system/platform.ts'
 import {
   countIncarnationUsers,
   incarnationOfProcess,

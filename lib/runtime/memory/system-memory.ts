@@ -4,7 +4,7 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
 import { minOf } from '../../base/arrays.ts'
-import { hasHeapLimit, isNode, mayInspectSystem } from '../../base/platform.ts'
+import { hasHeapLimit, isNode, mayInspectSystem } from '../../system/platform.ts'
 import type { MemoryLimits } from './memory-budget.ts'
 
 const MiB = 2 ** 20

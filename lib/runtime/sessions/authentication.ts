@@ -4,7 +4,6 @@
  * to the session's writes.
  */
 import { createHash, scrypt } from 'node:crypto'
-import { inContext } from '../../base/ambient.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   type AclEntry,
@@ -17,6 +16,7 @@ import {
 } from '../../core/tree/acl.ts'
 import type { Operation } from '../../core/tree/operation.ts'
 import type { AuthScheme } from '../../ports/auth-scheme.ts'
+import { inContext } from '../../system/ambient.ts'
 
 /**
  * The built-in schemes, whose names an application cannot reuse. `x509` (the subject of a client certificate) is also

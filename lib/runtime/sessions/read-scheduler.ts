@@ -3,8 +3,9 @@
  * without a budget a read loop would block the event loop, and without fair shares a few busy clients would starve the
  * rest.
  */
-import { CoalescedTask } from '../../base/coalesced-task.ts'
+
 import type { Clock } from '../../ports/clock.ts'
+import { CoalescedTask } from '../../system/coalesced-task.ts'
 
 /** A session or stream that can be paused when it exhausts its read budget. `pump` resumes it. */
 export interface Reader {

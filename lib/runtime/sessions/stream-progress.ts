@@ -6,9 +6,10 @@
  * One notification applies to all of a session's streams. No notifications are sent while the log does not advance.
  * A remote session with only watches learns its position from every frame, so it is notified only in urgent rounds.
  */
-import { queueMicrotask } from '../../base/ambient.ts'
-import { CoalescedTask } from '../../base/coalesced-task.ts'
+
 import type { Clock } from '../../ports/clock.ts'
+import { queueMicrotask } from '../../system/ambient.ts'
+import { CoalescedTask } from '../../system/coalesced-task.ts'
 
 /** A session that has open streams or watches. */
 export interface ProgressReporter {

@@ -3,9 +3,8 @@
  * state can lack acknowledged writes: after a restart, all since the last checkpoint. The rest of the log is then
  * applied to a copy. That includes entries whose outcome is unknown, which a new leader might have committed too.
  */
-import { setImmediate } from '../../base/ambient.ts'
+
 import { CoordError, messageOf } from '../../base/errors.ts'
-import { sleep } from '../../base/sleep.ts'
 import { zxidZero } from '../../base/zxid.ts'
 import type { Peer } from '../../core/peer.ts'
 import { ReplicatedState } from '../../core/state/apply.ts'
@@ -13,6 +12,8 @@ import { TreeRestoration } from '../../core/state/restoration.ts'
 import type { FrozenState } from '../../core/tree/frozen-state.ts'
 import { ConfigurationHistory } from '../../core/zab/configuration-history.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { setImmediate } from '../../system/ambient.ts'
+import { sleep } from '../../system/sleep.ts'
 import { decodeBatch, encodeBatch } from '../../wire/log.ts'
 import { encodeRecords, readRecords } from '../../wire/stored.ts'
 import { LogReplay } from './log-replay.ts'

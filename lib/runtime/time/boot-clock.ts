@@ -13,8 +13,8 @@
  */
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { monotonicNow, wallNow } from '../../base/ambient.ts'
-import { clockIncludesSuspensions, systemUptime } from '../../base/platform.ts'
+import { monotonicNow, wallNow } from '../../system/ambient.ts'
+import { clockIncludesSuspensions, systemUptime } from '../../system/platform.ts'
 
 export interface TimeSources {
   /** Returns monotonic milliseconds. May stop while the machine is suspended. */

@@ -6,8 +6,9 @@
  * Disk time is limited in the same way: after each write, the job rests for a multiple of the write's duration. A disk
  * that is slow, busy or compacting (LevelDB) therefore receives fewer writes.
  */
-import { sleep } from '../../base/sleep.ts'
+
 import type { Clock } from '../../ports/clock.ts'
+import { sleep } from '../../system/sleep.ts'
 import type { MemberLimits } from '../limits.ts'
 
 type Pace = MemberLimits['checkpointPace']

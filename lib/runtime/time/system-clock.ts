@@ -4,8 +4,9 @@
  * All timers of a clock share a single Node timer. Node wakes the process even for a timer that was cancelled or
  * postponed, and members postpone their timers constantly.
  */
-import { clearTimeout, nextTick, queueMicrotask, setImmediate, setTimeout, wallNow } from '../../base/ambient.ts'
+
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { clearTimeout, nextTick, queueMicrotask, setImmediate, setTimeout, wallNow } from '../../system/ambient.ts'
 import { bootClock, sinceBoot } from './boot-clock.ts'
 import { type QueuedTimer, TimerQueue } from './timer-queue.ts'
 

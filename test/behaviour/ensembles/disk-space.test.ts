@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
-import { sleep } from '../../../lib/base/sleep.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import type { LogRecord, StorageChange } from '../../../lib/ports/storage.ts'
+import { sleep } from '../../../lib/system/sleep.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 
 const MiB = 2 ** 20

@@ -1,7 +1,7 @@
 /** Runs the lives of a job under the shim, several at a time. sweep.ts starts this program, and again after a crash. */
 import fs from 'node:fs'
 import { inspect } from 'node:util'
-import { setProbing } from '../../../lib/base/thread-pool.ts'
+import { setProbing } from '../../../lib/system/thread-pool.ts'
 import { blockPool } from '../../support/blocked-pool.ts'
 import { Slot } from './faults.ts'
 import { current, Life, Problem } from './life.ts'

@@ -11,6 +11,7 @@ import { installPacked } from '../../support/install.ts'
 
 const folders = [
   'unit/base',
+  'unit/system',
   'unit/share',
   'unit/thread',
   'integration/adapters/cli',

@@ -16,7 +16,7 @@ import { type Command, Project } from './project.ts'
 import { binaryOf, commandOf, type Runtime, selectedRuntimes } from './runtimes.ts'
 import { shareFailsOver, storeIsExclusiveAndDurable } from './scenarios.ts'
 
-/** One runtime for each combination of abstract socket forms (lib/base/local-socket.ts), and Deno. */
+/** One runtime for each combination of abstract socket forms (lib/system/local-socket.ts), and Deno. */
 const mixed = selectedRuntimes.filter(({ name }) => /^(?:node-20\.19|node-22\.16|node-26\.0|bun|deno)/.test(name))
 
 describe('the packed package', () => {

@@ -11,8 +11,8 @@
  */
 import assert from 'node:assert/strict'
 import { CoordError } from '../../../lib/base/errors.ts'
-import { sleep } from '../../../lib/base/sleep.ts'
 import { clockDriftMax } from '../../../lib/ports/clock-drift.ts'
+import { sleep } from '../../../lib/system/sleep.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { ArchivedReplicas } from '../../support/archived-replicas.ts'
 import type { Replica } from '../../support/replicas.ts'

@@ -1,8 +1,8 @@
 /** The cycles of the leak tests. Each uses a recipe with a name that never repeats. */
 import type { AnyValue } from '../../../lib/api/values/values.ts'
-import { sleep } from '../../../lib/base/sleep.ts'
 import { type Client, OPEN_ACL } from '../../../lib/index.ts'
 import type { JobWorkOptions } from '../../../lib/recipes/index.ts'
+import { sleep } from '../../../lib/system/sleep.ts'
 import { aborted, type Work } from '../../unit/recipes/fixture.ts'
 
 export type Cycle = (client: Client, id: string) => Promise<unknown>

@@ -7,9 +7,9 @@
  * three ready replicas, and pauses between two stops.
  */
 import assert from 'node:assert/strict'
-import { sleep } from '../../../lib/base/sleep.ts'
 import { clockDriftMax } from '../../../lib/ports/clock-drift.ts'
 import type { Lock } from '../../../lib/recipes/index.ts'
+import { sleep } from '../../../lib/system/sleep.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { type Replica, Replicas } from '../../support/replicas.ts'
 import type { LeaseCallFault } from '../../support/virtual-lease.ts'

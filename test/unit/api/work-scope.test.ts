@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { currentScope, inScope } from '../../../lib/api/work-scope.ts'
-import { createContextStorage } from '../../../lib/base/ambient.ts'
+import { createContextStorage } from '../../../lib/system/ambient.ts'
 import { until } from '../../support/until.ts'
 
 describe('the async context of running work @slow', () => {

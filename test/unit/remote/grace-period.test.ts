@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict'
 import type { JoinOptions } from '../../../lib/api/options/join-options.ts'
-import type { Endpoint } from '../../../lib/base/endpoint.ts'
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
 import type { SessionId } from '../../../lib/core/tree/session-id.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
+import type { Endpoint } from '../../../lib/system/endpoint.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { testWith } from '../../support/with-fixture.ts'
 import { Fleet } from './fleet.ts'

@@ -1,8 +1,8 @@
 /** Fixtures for restarts in which a client that is cut off holds a lock from the previous process. */
 import assert from 'node:assert/strict'
-import type { Endpoint } from '../../../lib/base/endpoint.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
+import type { Endpoint } from '../../../lib/system/endpoint.ts'
 import type { Fleet } from './fleet.ts'
 
 export const timeoutMs = 4000

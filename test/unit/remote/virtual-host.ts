@@ -3,7 +3,7 @@
  * processes may be alive at once, but only one can claim an endpoint. Without this fixture, each simulated machine is a
  * separate host.
  */
-import type { Endpoint } from '../../../lib/base/endpoint.ts'
+
 import {
   type EndpointClaim,
   type EndpointClaimHandlers,
@@ -13,6 +13,7 @@ import {
   type OwnHolderFile,
   slackMs,
 } from '../../../lib/runtime/grace/holder-files.ts'
+import type { Endpoint } from '../../../lib/system/endpoint.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import type { Fleet } from './fleet.ts'

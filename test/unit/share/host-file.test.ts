@@ -1,7 +1,7 @@
 /** Tests host files on macOS and Windows, or under the emulation of `npm run test:package -- platforms`. */
 import assert from 'node:assert/strict'
-import { localAddress } from '../../../lib/base/local-socket.ts'
 import { hasEnded, readHostFile, writeHostFile } from '../../../lib/share/host-file.ts'
+import { localAddress } from '../../../lib/system/local-socket.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
 describe('locating the process that runs a shared member', () => {

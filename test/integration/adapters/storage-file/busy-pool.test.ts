@@ -13,8 +13,8 @@ import { LocalCredential, readLocalCredentials } from '../../../../adapters/http
 import { NodeFiles } from '../../../../adapters/storage-file/files.ts'
 import { HedgedWrites } from '../../../../adapters/storage-file/hedged-writes.ts'
 import { FileStorage } from '../../../../adapters/storage-file/index.ts'
-import * as disk from '../../../../lib/base/disk.ts'
-import { isPoolBusy, setProbing } from '../../../../lib/base/thread-pool.ts'
+import * as disk from '../../../../lib/system/disk.ts'
+import { isPoolBusy, setProbing } from '../../../../lib/system/thread-pool.ts'
 import { blockPool } from '../../../support/blocked-pool.ts'
 import { built } from '../../../support/bundle.ts'
 import { printedBy } from '../../../support/children.ts'
@@ -74,7 +74,7 @@ describe('with a busy libuv thread pool', () => {
     })
 
     it('close a file on the side that opened it, so that an exiting worker closes no other file', async () => {
-      const module = pathToFileURL(await built('lib/base/disk.ts')).href
+      const module = pathToFileURL(await built('lib/system/disk.ts')).href
       const worker = new Worker(
         `const { parentPort: port } = require('node:worker_threads')
         const next = () => new Promise((resolve) => port.once('message', resolve))
@@ -114,7 +114,7 @@ describe('with a busy libuv thread pool', () => {
           const threads = require('node:worker_threads')
           threads.Worker = ${worker}
           require('node:fs').read = () => {}
-          import('${pathToFileURL(await built('lib/base/disk.ts')).href}')
+          import('${pathToFileURL(await built('lib/system/disk.ts')).href}')
             .then(({ realpath }) => realpath('/')).then(console.log)`
         assert.equal(await printedBy(program, []), '/\n')
       })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeFiles } from '../../../../adapters/storage-file/files.ts'
-import { skipBytes } from '../../../../lib/base/disk.ts'
+import { skipBytes } from '../../../../lib/system/disk.ts'
 import { folderFor } from '../../../support/temp-folder.ts'
 
 describe('NodeFiles (the file system layer of FileStorage)', () => {

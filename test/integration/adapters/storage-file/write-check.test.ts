@@ -4,7 +4,7 @@ import fs from 'node:fs'
 import { dirname, join } from 'node:path'
 import { NodeFiles, type OpenFile } from '../../../../adapters/storage-file/files.ts'
 import { mayCacheAttributes } from '../../../../adapters/storage-shared/attribute-cache.ts'
-import { isLinux, isWindows } from '../../../../lib/base/platform.ts'
+import { isLinux, isWindows } from '../../../../lib/system/platform.ts'
 import { failing, replaced } from '../../../support/system-faults.ts'
 import { folderFor } from '../../../support/temp-folder.ts'
 

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { FileStorage } from '../../../../adapters/storage-file/index.ts'
-import { isPoolBusy, probePool } from '../../../../lib/base/thread-pool.ts'
+import { isPoolBusy, probePool } from '../../../../lib/system/thread-pool.ts'
 
 const directory = join(process.argv[2] as string, 'store')
 

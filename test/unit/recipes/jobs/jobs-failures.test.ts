@@ -1,8 +1,8 @@
 /** How workers report failures and warnings. */
 import assert from 'node:assert/strict'
 import { textOfError } from '../../../../lib/api/errors/error-text.ts'
-import { emitWarning, setWarningHandler, type Warning } from '../../../../lib/base/warnings.ts'
 import type { Coord } from '../../../../lib/index.ts'
+import { emitWarning, setWarningHandler, type Warning } from '../../../../lib/system/warnings.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { textOf } from '../../../repo/docs/pages.ts'
 import { warningsDuring } from '../../../support/uncaught.ts'
@@ -139,6 +139,6 @@ describe('setWarningHandler()', () => {
 
   it('has every code in the manual', () => {
     const codesIn = (file: string) => [...new Set(textOf(file).match(/COORD_WARN_\w+/g))].sort()
-    assert.deepEqual(codesIn('docs/operations/troubleshooting.md'), codesIn('lib/base/warnings.ts'))
+    assert.deepEqual(codesIn('docs/operations/troubleshooting.md'), codesIn('lib/system/warnings.ts'))
   })
 })

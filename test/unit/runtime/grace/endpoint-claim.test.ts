@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { Server } from 'node:net'
-import type { Endpoint } from '../../../../lib/base/endpoint.ts'
 import { SocketEndpointClaim } from '../../../../lib/runtime/grace/endpoint-claim.ts'
+import type { Endpoint } from '../../../../lib/system/endpoint.ts'
 import { until } from '../../../integration/sockets/fixture.ts'
 import { capturedWarnings, replaced, systemError } from '../../../support/system-faults.ts'
 

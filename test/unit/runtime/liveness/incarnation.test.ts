@@ -4,7 +4,6 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, linkSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { dial } from '../../../../lib/base/local-socket.ts'
 import {
   createLivenessSockets,
   type LivenessSocket,
@@ -15,6 +14,7 @@ import {
 import { probe } from '../../../../lib/runtime/liveness/socket-probe.ts'
 import { watchLivenessSockets } from '../../../../lib/runtime/liveness/socket-watch.ts'
 import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
+import { dial } from '../../../../lib/system/local-socket.ts'
 import { until } from '../../../integration/sockets/fixture.ts'
 import { kill } from '../../../support/children.ts'
 import { LivingProcesses } from '../living-process.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { LookupAddress } from 'node:dns'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type HostQuery, HostResolver, resolverLimits } from '../../../lib/base/host-resolver.ts'
+import { type HostQuery, HostResolver, resolverLimits } from '../../../lib/system/host-resolver.ts'
 
 const { stallMs, queueTimeoutMs, backoffMs, hostsMax } = resolverLimits
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
-import { hasUnreachableListener, localAddresses } from '../../../lib/base/local-socket.ts'
+import { hasUnreachableListener, localAddresses } from '../../../lib/system/local-socket.ts'
 
 describe('localAddresses (abstract Unix sockets)', () => {
   const servers: Server[] = []

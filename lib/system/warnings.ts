@@ -2,8 +2,9 @@
  * The library's warnings: their codes, and the handler that receives them. `docs/operations/troubleshooting.md`
  * describes each code, and a test keeps the two lists in sync.
  */
+
+import { oneLine, shown } from '../base/foreign-text.ts'
 import { printWarning } from './ambient.ts'
-import { oneLine, shown } from './foreign-text.ts'
 
 /** Identifies the kind of a warning. A code keeps its meaning in later releases, whereas messages may be reworded. */
 export type WarningCode =

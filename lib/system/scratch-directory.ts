@@ -5,7 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CoordError, messageOf } from './errors.ts'
+import { CoordError, messageOf } from '../base/errors.ts'
 import { emitWarning } from './warnings.ts'
 
 /** The locations to try, in order. `/dev/shm` comes last because it uses memory and is small in containers. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
-import { onAbort } from '../../../lib/base/aborts.ts'
+import { onAbort } from '../../../lib/system/aborts.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 describe('onAbort', () => {

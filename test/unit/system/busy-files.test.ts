@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import fs, { promises } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { removeFile, renameFile, renameFileSync } from '../../../lib/base/busy-files.ts'
+import { removeFile, renameFile, renameFileSync } from '../../../lib/system/busy-files.ts'
 
 describe('renaming or removing a busy file', () => {
   const { rename, unlink } = promises

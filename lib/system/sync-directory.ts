@@ -1,8 +1,8 @@
 /** Syncs a directory to disk (fsync), which makes the creation, renaming and removal of its entries durable. */
 import promises from 'node:fs/promises'
+import { isDeniedByRuntime } from '../base/system-errors.ts'
 import { open } from './disk.ts'
 import { isWindows } from './platform.ts'
-import { isDeniedByRuntime } from './system-errors.ts'
 
 /**
  * The error codes from file systems that cannot fsync a directory, such as VirtualBox shared folders and older CIFS

@@ -6,7 +6,7 @@
  */
 import { type BigIntStats, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
-import { isAbsent } from './system-errors.ts'
+import { isAbsent } from '../base/system-errors.ts'
 
 export interface Endpoint {
   readonly name: string

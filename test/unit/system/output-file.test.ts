@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, promises, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname } from 'node:path'
-import { withTemporaryFile, writeOutputFile } from '../../../lib/base/output-file.ts'
+import { withTemporaryFile, writeOutputFile } from '../../../lib/system/output-file.ts'
 import { replaced, systemError } from '../../support/system-faults.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
@@ -13,7 +13,7 @@ describe('an output file', () => {
     const write = (writeFile: typeof writeOutputFile, text: string): Promise<string> =>
       writeFile(folder.at('backup'), (handle, path) => handle.writeFile(text).then(() => path))
     // Each copy of the module starts with the state of a new process.
-    const load = async (run: number) => (await import(`../../../lib/base/output-file.ts?run=${run}`)).writeOutputFile
+    const load = async (run: number) => (await import(`../../../lib/system/output-file.ts?run=${run}`)).writeOutputFile
     writeFileSync(await write(await load(1), 'first'), 'left behind')
     await write(await load(2), 'second')
     assert.equal(readFileSync(folder.at('backup'), 'utf8'), 'second')
@@ -22,7 +22,7 @@ describe('an output file', () => {
   it('leaves no temporary files if the process exits while writing @slow', () => {
     using folder = new TempFolder()
     const program = `
-      import { withTemporaryFile, writeOutputFile } from './lib/base/output-file.ts'
+      import { withTemporaryFile, writeOutputFile } from './lib/system/output-file.ts'
       await withTemporaryFile((path) =>
         writeOutputFile(process.argv[1], () => new Promise(() => process.stdout.write(path, () => process.exit()))))`
     const args = ['--import=tsx', '--input-type=module', '--eval', program, folder.at('backup')]

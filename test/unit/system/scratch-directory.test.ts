@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { scratchDirectory } from '../../../lib/base/scratch-directory.ts'
+import { scratchDirectory } from '../../../lib/system/scratch-directory.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
 describe('a scratch directory', () => {

@@ -7,10 +7,10 @@ import { createReadStream, createWriteStream, rmSync } from 'node:fs'
 import { type FileHandle, lstat, open, readlink, realpath } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { isAbsent } from '../base/system-errors.ts'
 import { removeFile, renameFile } from './busy-files.ts'
 import { removeScratchDirectory, scratchDirectory } from './scratch-directory.ts'
 import { syncDirectory } from './sync-directory.ts'
-import { isAbsent } from './system-errors.ts'
 
 /** Writes the content to the temporary file at `path`. If the promise rejects, the destination is left untouched. */
 type Fill<T> = (handle: FileHandle, path: string) => Promise<T>

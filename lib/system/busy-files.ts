@@ -4,11 +4,11 @@
  * seconds.
  */
 import { renameSync } from 'node:fs'
+import { backoffMs } from '../base/backoff.ts'
+import { codeOf } from '../base/system-errors.ts'
 import { setTimeout } from './ambient.ts'
-import { backoffMs } from './backoff.ts'
 import { rename, unlink } from './disk.ts'
 import { isWindows } from './platform.ts'
-import { codeOf } from './system-errors.ts'
 
 const busyCodes: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EBUSY'])
 /** The retry limit for asynchronous calls. With `retryBackoffMs`, the retries take about five seconds in total. */

@@ -1,6 +1,6 @@
 /** Safe access to the current user's files in world-writable directories. */
 import { closeSync, constants, fstatSync, lstatSync, openSync, readFileSync, type Stats, unlinkSync } from 'node:fs'
-import { isAbsent } from './system-errors.ts'
+import { isAbsent } from '../base/system-errors.ts'
 
 const isOwnFile = (found: Stats): boolean => found.isFile() && found.uid === (process.getuid?.() ?? found.uid)
 
