@@ -55,7 +55,7 @@ export function addToQueue<T>(
   return feed.add({ context, scope, bytes: bytes + backlog.bytesPerNode, signal, write })
 }
 
-/** Other producers get their rejection at once. They may retry it for ever, so a queue that stands still warns. */
+/** Other producers get their rejection at once. They may retry forever, so a stalled queue causes a warning. */
 async function warnIfStopped(context: RecipeContext, folder: string, error: unknown): Promise<void> {
   if (!isBudgetError(error)) return
   const stat = await context.session.exists(folder).catch(() => undefined)
