@@ -40,6 +40,7 @@ export function closeFromAnywhere(
   untilResumption: Resumption,
 ): Promise<void> {
   const scope = currentScope()
+  if (scope?.isCrashHandler && scope.run !== undefined) scope.run.hasCrashed = true
   const run = scope?.isCrashHandler ? undefined : scope?.run
   if (run === undefined || run.hasReturned || ![...handle.runningWork()].includes(workOf(run))) return close()
   let resume = (): void => {}

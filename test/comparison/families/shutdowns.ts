@@ -225,7 +225,36 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
   }
 }
 
+/** A supervisor restarts a service whose first job causes an uncaught error in every run. */
+async function crashLoop(api: Api, seed: number): Promise<Outcome> {
+  await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true, valueEncoding: 'json' })
+  let coord = ensemble.coords[0]
+  let isBlocked = true
+  for (const value of ['bad', 'good']) await ensemble.until(coord.jobs('q').submit(value))
+  const perform = (value: unknown): unknown => {
+    isBlocked &&= value !== 'good'
+    if (value === 'good') return undefined
+    callers['crash handler']?.call(
+      () => coord.close(),
+      () => ensemble.crash(coord),
+    )
+    return new Promise(() => {})
+  }
+  for (let starts = 0; starts < 8 && isBlocked; starts += 1) {
+    if (starts > 0) coord = await ensemble.restart(coord)
+    const worker = await ensemble.until(coord.jobs('q').work(perform, { attempts: 1 }))
+    worker.on('failed', () => {})
+    for (let seconds = 0; seconds < 20; seconds += 1) await ensemble.advance(1000).then(() => setImmediate())
+  }
+  return { costs: { 'blocks its queue': isBlocked } }
+}
+
 export function* scenarios(): Iterable<Scenario> {
+  yield {
+    name: 'coord | crash handler | job hangs | in every run',
+    isSample: true,
+    run: (api, { seed }) => crashLoop(api, seed),
+  }
   let count = 0
   for (const hasQuorum of [true, false])
     for (const target of Object.keys(targets))
