@@ -63,7 +63,7 @@ export class GracefulDrain {
    */
   closeOwner(close: () => Promise<void>, beforeExit?: () => Promise<void>): Promise<void> {
     const shutdown = this.#shutdown
-    return closeFromAnywhere(this, shutdown.clock, close, async (run, closed) => {
+    return closeFromAnywhere(this, shutdown.clock, close, async (run, closed, mayExit) => {
       if (!shutdown.isDrainScheduled) return sleep(shutdown.clock, ownRunWaitMs, closed)
       await shutdown.after('finish')
       if (run.hasReturned) return
@@ -73,7 +73,7 @@ export class GracefulDrain {
       // Only a run's locks can be traced to it. Any lock may belong to another callback, such as that of `withLock`.
       const hasOnlyRuns = [...this.runningWork()].every((work) => 'hasReturned' in work || work === run.term)
       const waitMs = Math.min(shutdown.msUntil('return') / 3, handBackMsMax)
-      await atMost(shutdown.clock, waitMs, Promise.all([excused, hasOnlyRuns && this.releaseIdleLocks()]))
+      await atMost(shutdown.clock, waitMs, Promise.all([excused, mayExit() && hasOnlyRuns && this.releaseIdleLocks()]))
       if (!run.hasReturned) await beforeExit?.()
     })
   }

@@ -23,7 +23,21 @@ export interface HasRunningWork {
 }
 
 /** Resolves when `run` must be resumed. `closed` aborts when closing is complete. Never rejects. */
-export type Resumption = (run: ScopedRun, closed: AbortSignal) => Promise<void>
+export type Resumption = (run: ScopedRun, closed: AbortSignal, mayExit: () => boolean) => Promise<void>
+
+/** No exit can follow a promise that is neither awaited nor chained, as in `void close()`. */
+class ClosePromise<T = void> extends Promise<T> {
+  isObserved = false
+
+  // biome-ignore lint/suspicious/noThenProperty: this is a promise
+  override then<A = T, B = never>(
+    onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isObserved = true
+    return super.then(onFulfilled, onRejected)
+  }
+}
 
 /** For each run that has closed its own handle, resolves with the time at which it stopped waiting. */
 const closers = new WeakMap<object, Promise<number>>()
@@ -51,10 +65,11 @@ export function closeFromAnywhere(
   const complete = new AbortController()
   // The handles that are closed in turn must not take the run for their caller.
   const closed = inScope({ isActive: false }, close).finally(() => abortNow(complete))
-  const early = untilResumption(run, complete.signal).then(() =>
+  const early = untilResumption(run, complete.signal, () => result.isObserved).then(() =>
     run.hasReturned || complete.signal.aborted ? closed : undefined,
   )
-  return Promise.race([closed, early]).finally(resume)
+  const result: ClosePromise = new ClosePromise((resolve) => resolve(Promise.race([closed, early]).finally(resume)))
+  return result
 }
 
 /** Records that an exit of this process is no failure of the handle's jobs and tasks. */

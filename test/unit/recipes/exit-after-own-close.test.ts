@@ -55,24 +55,30 @@ describe('an exit after a close() that has resolved early @slow', () => {
         assert.deepEqual(repeated, new Set([1, 2]))
       })
 
-    test(`fails a ${kind} that ends every process`, async (ensemble) => {
-      let coord: Coord = ensemble.coords[0]
-      let [exits, hasFailed] = [0, false]
-      await ensemble.until<unknown>(queueOf(coord).submit(1))
-      for (let starts = 0; starts < 6 && !hasFailed; starts += 1) {
-        if (starts > 0) coord = await ensemble.restart(coord)
-        const worker = await ensemble.until(
-          queueOf(coord).work(async () => {
-            await coord.close()
-            exits += 1
-            ensemble.crash(coord)
-          }),
-        )
-        worker.on('failed', (_, __, ___, isPermanent) => (hasFailed = isPermanent))
-        await ensemble.advance(30_000)
-      }
-      assert.deepEqual([exits, hasFailed], [kind === 'job' ? 2 : 4, true])
-    })
+    for (const isCrash of [false, true])
+      test(`fails a ${kind} that ${isCrash ? 'crashes' : 'ends'} every process`, async (ensemble) => {
+        let coord: Coord = ensemble.coords[0]
+        let [exits, hasFailed] = [0, false]
+        await ensemble.until<unknown>(queueOf(coord).submit(1))
+        for (let starts = 0; starts < 6 && !hasFailed; starts += 1) {
+          if (starts > 0) coord = await ensemble.restart(coord)
+          const worker = await ensemble.until(
+            queueOf(coord).work(async () => {
+              const shutDown = async () => {
+                // Node.js emits this event before it calls a crash handler. A real error would fail the test.
+                if (isCrash) (process as NodeJS.EventEmitter).emit('uncaughtExceptionMonitor', new Error('uncaught'))
+                await coord.close()
+                exits += 1
+                ensemble.crash(coord)
+              }
+              await Promise.resolve().then(shutDown).then(never)
+            }),
+          )
+          worker.on('failed', (_, __, ___, isPermanent) => (hasFailed = isPermanent))
+          await ensemble.advance(30_000)
+        }
+        assert.deepEqual([exits, hasFailed], [kind === 'job' && !isCrash ? 2 : 4, true])
+      })
   }
 
   for (const hasCallback of [false, true])
@@ -94,6 +100,20 @@ describe('an exit after a close() that has resolved early @slow', () => {
       const free = await ensemble.until(Promise.all(['/a', '/b/c', '/d', '/own'].map(isFree)))
       assert.deepEqual(free, [!hasCallback, !hasCallback, !hasCallback, false])
     })
+
+  test('cannot follow void close(), so every lock stays until the run has returned', async (ensemble) => {
+    const [coord, other] = ensemble.coords
+    const ledger = await ensemble.until(coord.lock('/ledger'))
+    await ensemble.until(
+      coord.jobs('mails').work(async () => {
+        void coord.close()
+        await ensemble.sleep(1700)
+        return ledger.held
+      }),
+    )
+    const job = await ensemble.until(other.jobs('mails').submit(1))
+    assert.equal(await ensemble.until(job.result()), true)
+  })
 
   for (const role of ['leader', 'follower'])
     for (const delayMs of [1, 50])
