@@ -8,7 +8,7 @@
 #
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
-full_groups='comparison world core simulation long mutants-1 mutants-2 test-mutants modes integration deployments crashes'
+full_groups='comparison world core simulation long age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
 full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # The gate installs only package versions that were published before this date. Advance it with each release.
@@ -35,6 +35,7 @@ steps_of() {
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       simulated npm run world -- --start 1 --scenario ownCloses --seeds 2
       simulated npm run sim -- --start 1 --seeds 10
+      simulated npm run test:simulation -- --jobs 1 pooled-blocks foreign-nodes --grep @sample
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
       simulated npx tsx test/simulation/placement/run.ts 4
       # The first two skipped files need openssl. The group `integration` runs everything that is skipped here.
@@ -74,8 +75,15 @@ steps_of() {
     long)
       needs prometheus
       simulated npm run test:simulation -- --jobs 1 long/
-      simulated npm run test:simulation -- --jobs 1 growth/
+      simulated npm run test:simulation -- --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling
       simulated npm run test:simulation -- simulation/limits/
+      ;;
+    age)
+      simulated npm run test:simulation -- --jobs 1 growth/repetitions
+      simulated npm run test:simulation -- --jobs 1 growth/shop growth/meddling
+      ;;
+    shop)
+      real_time npm run test:integration -- deployments/shop
       ;;
     mutants-1 | mutants-2)
       for part in ${1#*-} $((${1#*-} + 2)); do simulated env "PART=$part/4" npm run mutants -- --replay; done
@@ -94,7 +102,7 @@ steps_of() {
       ;;
     deployments)
       needs bsdutils chromium procps util-linux
-      real_time npm run test:integration -- deployments/ --skip kill-cycles --skip full-memory
+      real_time npm run test:integration -- deployments/ --skip kill-cycles --skip full-memory --skip deployments/shop
       ;;
     crashes)
       # Each of these tests keeps both cores busy.
