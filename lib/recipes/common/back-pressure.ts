@@ -44,9 +44,11 @@ export function addToQueue<T>(
 ): Promise<T> {
   const scope = currentScope()
   if (scope?.isActive !== true || scope.run?.queuePath === undefined) {
-    const written = write(signal)
-    written.catch((error: unknown) => warnIfStopped(context, folder, error))
-    return written
+    // A second handler beside the caller's would cut off the error's async stack trace.
+    return write(signal).catch((error: unknown) => {
+      warnIfStopped(context, folder, error).catch(() => {})
+      throw error
+    })
   }
   const run = scope.run as QueuedRun
   const feeds = feedsOf.get(run) ?? new Map<string, Feed>()
