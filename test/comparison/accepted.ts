@@ -17,6 +17,11 @@ export const accepted: readonly Accepted[] = [
     reason: "A run's own leave() tries to give up its seat before it resolves, within the time for leaving.",
   },
   {
+    line: /^calls \| .* \| GroupMembership\.update.*, events: \[updated\] -> \[joined left updated\]$/,
+    reason:
+      'After its session has expired, a member races its own view to rejoin. The view may see it leave, as all others do.',
+  },
+  {
     line: /^pipelines \| .* \| COORD_WARN_(RETRYING|LONG_RUN):/,
     reason:
       'Work that a budget holds up warns, even if it catches the rejection. A run that waits for room keeps its slot.',

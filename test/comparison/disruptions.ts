@@ -29,6 +29,8 @@ export async function deploy(api: Api, seed: number, mode: Mode, sessionTimeoutM
   })
   const [coord, peer, third] = ensemble.coords
   if (third.member.role !== 'leader') await ensemble.until(third.transferLeadership(third.member.name))
+  // The followers connect to the new leader.
+  await ensemble.advance(200)
   const remote = mode === 'remote' ? new RemoteClients(api, ensemble) : undefined
   const client = (await remote?.connect(coord, { sessionTimeoutMs })) ?? coord
   const dispose = () => ensemble[Symbol.asyncDispose]().finally(() => remote?.[Symbol.dispose]())
