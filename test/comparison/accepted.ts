@@ -3,7 +3,7 @@ export interface Accepted {
   /** Matches lines of the report, which have the form `family | scenario | entry: before -> after`. */
   readonly line: RegExp
   readonly reason: string
-  /** Limits the entry to the release before the previous one. */
+  /** Limits the entry to one baseline. */
   readonly against?: string
 }
 
@@ -18,8 +18,12 @@ export const accepted: readonly Accepted[] = [
   },
   {
     line: /^calls \| .* \| GroupMembership\.update.*, events: \[updated\] -> \[joined left updated\]$/,
-    reason:
-      'After its session has expired, a member races its own view to rejoin. The view may see it leave, as all others do.',
+    reason: 'A member whose session has expired may now see itself leave and rejoin, as all other views do.',
+  },
+  {
+    against: '0.7.0',
+    line: /^calls \| coord of 0\.6\.0 \| .* \| (Election|Schedule)\..*, events: .* -> (?!.*failed)/,
+    reason: 'On that coord, the terms of 0.7.0 failed with a TypeError instead of ending.',
   },
   {
     line: /^pipelines \| .* \| COORD_WARN_(RETRYING|LONG_RUN):/,
