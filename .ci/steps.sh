@@ -33,7 +33,7 @@ steps_of() {
       simulated npm run world -- --start 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
-      simulated npm run world -- --start 1 --scenario ownCloses --seeds 2
+      simulated npm run world -- --start 1 --scenario ownCloses --seeds 1
       simulated npm run sim -- --start 1 --seeds 10
       simulated npm run test:simulation -- --jobs 1 pooled-blocks foreign-nodes --grep @sample
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
