@@ -54,12 +54,17 @@ export const accepted: readonly Accepted[] = [
   },
   {
     against: '0.6.0',
+    line: /^calls \| .* \| Client\.removeWatches, ms until COORD_NO_WATCHER:/,
+    reason: "The rejection waits for the session's earlier calls, because promises settle in the order of their calls.",
+  },
+  {
+    against: '0.6.0',
     line: /^shutdowns \| .* \| (\.then|await|wrapped await) \| .* \| (COORD_WARN_\w+|resolves[^:]*|exits before the signal aborts|\w+ passes on):/,
     reason: "A run's own close() resolves before the run is stopped. A restart job would otherwise stop every process.",
   },
   {
     against: '0.6.0',
-    line: /^recoveries \| .* \| reordered without an event:/,
+    line: /\| (reordered without an event|GroupMembership\..*, events):/,
     reason:
       'A group member that gets a new session is `updated`. It was wrong to report that a running member had left.',
   },
