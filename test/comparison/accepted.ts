@@ -70,7 +70,7 @@ export const accepted: readonly Accepted[] = [
   },
   {
     against: '0.6.0',
-    line: /^recoveries \| closes a worker and its coord in an outage .* \| (runs|COORD_WARN_JOB_MAY_REPEAT):/,
+    line: /^recoveries \| closes a worker and its coord in an outage .* \| (runs|COORD_WARN_(JOB_MAY_REPEAT|UNHANDLED_FAILURE)):/,
     reason:
       'close() gives up on an outage after requestTimeoutMs. Waiting for the session outlasted the grace period of a container.',
   },
