@@ -25,6 +25,8 @@ export interface HasRunningWork {
 /** Resolves when `run` must be resumed. `closed` aborts when closing is complete. Never rejects. */
 export type Resumption = (run: ScopedRun, closed: AbortSignal, mayExit: () => boolean) => Promise<void>
 
+// oxlint-disable unicorn/no-thenable -- the class is a promise
+
 /** No exit can follow a promise that is neither awaited nor chained, as in `void close()`. */
 class ClosePromise<T = void> extends Promise<T> {
   isObserved = false
