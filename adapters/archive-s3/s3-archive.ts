@@ -2,7 +2,7 @@
 import { messageOf } from '../../lib/base/errors.ts'
 import { runPage } from '../../lib/base/paged-call.ts'
 import type { Archive } from '../../lib/ports/index.ts'
-import { unlessAborted } from '../../lib/system/sleep.ts'
+import { throwReason, untilAborted } from '../../lib/system/bounded-waits.ts'
 
 /** The part of the class `S3` from `@aws-sdk/client-s3` that {@link s3Archive} uses. */
 export interface S3Api {
@@ -94,7 +94,7 @@ function ignoreMissingKey(error: unknown): undefined {
 async function request<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
   signal.throwIfAborted()
   try {
-    return await unlessAborted(call(), signal)
+    return await untilAborted(call(), signal, throwReason)
   } catch (cause) {
     signal.throwIfAborted()
     throw new Error(explain(cause), { cause })

@@ -5,7 +5,7 @@
 import { messageOf } from '../../lib/base/errors.ts'
 import { shown } from '../../lib/base/foreign-text.ts'
 import { codeOf } from '../../lib/base/system-errors.ts'
-import { unlessAborted } from '../../lib/system/sleep.ts'
+import { throwReason, untilAborted } from '../../lib/system/bounded-waits.ts'
 import { type PostgresPool, queryWithTimeout } from './pool.ts'
 
 export interface Table {
@@ -71,7 +71,7 @@ export async function runOnTable(
   signal: AbortSignal,
 ): Promise<readonly unknown[]> {
   try {
-    return await unlessAborted(retry(pool, table, query, signal), signal)
+    return await untilAborted(retry(pool, table, query, signal), signal, throwReason)
   } catch (cause) {
     signal.throwIfAborted()
     throw new Error(explain(cause, table), { cause })

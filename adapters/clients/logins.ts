@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from '../../lib/ports/clock.ts'
-import { withTimeout } from '../../lib/system/sleep.ts'
+import { atMost, throwNoAnswer } from '../../lib/system/bounded-waits.ts'
 
 export interface LoginLimits {
   /** The maximum number of concurrent logins. */
@@ -36,7 +36,9 @@ export class Logins {
     if (this.#running >= this.#limits.loginsMax) await new Promise<void>((resolve) => this.#waiting.add(resolve))
     else this.#running += 1
     try {
-      return isStillNeeded() ? await withTimeout(this.#clock, this.#limits.loginTimeoutMs, login()) : undefined
+      return isStillNeeded()
+        ? await atMost(this.#clock, this.#limits.loginTimeoutMs, login(), throwNoAnswer)
+        : undefined
     } finally {
       this.#next()
     }

@@ -1,9 +1,9 @@
 /** Resolves the `token` option of `connect` to the token that the client presents on each connection. */
 
 import { textOf } from '../../lib/api/options/checks.ts'
-import { atMost } from '../../lib/api/waiting/at-most.ts'
 import { type CoordError, messageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
+import { atMost } from '../../lib/system/bounded-waits.ts'
 
 /**
  * A fixed token, or a function that returns the current token. The function receives the error if a member rejected the

@@ -10,8 +10,8 @@ import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { shown } from '../../lib/base/foreign-text.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
+import { throwReason, untilAborted } from '../../lib/system/bounded-waits.ts'
 import { resolveHost } from '../../lib/system/host-lookup.ts'
-import { unlessAborted } from '../../lib/system/sleep.ts'
 
 /** The DNS queries that {@link dnsDiscovery} makes. Supply an implementation to replace the system resolver. */
 export interface DnsResolver {
@@ -77,7 +77,7 @@ export function dnsDiscovery(options: DnsDiscoveryOptions): Discovery {
     serverName: port === undefined || isIP(name) !== 0 ? undefined : name.replace(/\.$/, ''),
     find: async (signal) => {
       signal.throwIfAborted()
-      return unlessAborted(find(), signal)
+      return untilAborted(find(), signal, throwReason)
     },
   }
 }

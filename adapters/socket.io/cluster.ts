@@ -4,10 +4,9 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Namespace } from 'socket.io'
-import { type DrainSignals, untilLimit } from '../../lib/api/closing/shutdown.ts'
+import type { DrainSignals } from '../../lib/api/closing/shutdown.ts'
 import { textOfError, warnOf } from '../../lib/api/events/emit.ts'
 import type { RecipeContext } from '../../lib/api/recipe-context.ts'
-import { atMost } from '../../lib/api/waiting/at-most.ts'
 import { pushAll } from '../../lib/base/arrays.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { isTransient } from '../../lib/recipes/common/failures.ts'
@@ -16,6 +15,7 @@ import { isServedBy } from '../../lib/recipes/common/quorum.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
 import type { Group } from '../../lib/recipes/groups/group.ts'
 import type { Subscription, Topic } from '../../lib/recipes/topics/topic.ts'
+import { atMost, stopWaiting, untilAborted } from '../../lib/system/bounded-waits.ts'
 import { callListener } from '../../lib/system/call-listener.ts'
 import { emitWarning } from '../../lib/system/warnings.ts'
 import { decodeBatch, serverIdLength } from './batches.ts'
@@ -136,7 +136,7 @@ export class Cluster {
   }
 
   async finishWork({ stop }: DrainSignals): Promise<void> {
-    if (this.isWorking) await untilLimit(this.#flush(), stop)
+    if (this.isWorking) await untilAborted(this.#flush(), stop, stopWaiting)
   }
 
   /** Joins the server group, because this process accepts connections or listens for events. Idempotent. */

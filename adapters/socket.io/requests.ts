@@ -6,7 +6,7 @@
  * leaves the group when its session ends, which completes the requests that were waiting for it.
  */
 
-import { PromiseQueue } from '../../lib/api/waiting/waiting.ts'
+import { PromiseQueue } from '../../lib/api/waiting/promise-queue.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import type { Clock, Timer } from '../../lib/ports/clock.ts'
 import type { GroupView } from '../../lib/recipes/groups/group.ts'

@@ -6,9 +6,11 @@
  *
  * The pool's attempt can finish long after the commit. Until then, the file must be neither closed nor recycled.
  */
-import { clearTimeout, setTimeout } from '../../lib/system/ambient.ts'
+
+import { atMost } from '../../lib/system/bounded-waits.ts'
 import { type Route, viaPool, viaThread } from '../../lib/system/disk.ts'
 import { hasDiskThreads } from '../../lib/system/disk-threads.ts'
+import { systemTimers } from '../../lib/system/sleep.ts'
 import { isPoolBusy, probePool } from '../../lib/system/thread-pool.ts'
 
 /** A write that takes this long may be queued in the thread pool. */
@@ -29,7 +31,7 @@ export class HedgedWrites {
     if (failure !== undefined) throw failure
     if (isPoolBusy()) return attempt(viaThread)
     const inPool = attempt(viaPool)
-    while (!(await endsWithin(inPool, slowWriteMs)))
+    while ((await atMost(systemTimers, slowWriteMs, inPool, () => 'slow')) === 'slow')
       if (
         hasDiskThreads() &&
         (await probePool(
@@ -53,14 +55,4 @@ export class HedgedWrites {
     this.#pending.set(both, file)
     return onThread
   }
-}
-
-/**
- * Resolves to true if `write` completes within `ms`, and to false otherwise. Rejects if `write` fails within that time.
- */
-function endsWithin(write: Promise<void>, ms: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => resolve(false), ms)
-    write.then(() => resolve(true), reject).finally(() => clearTimeout(timer))
-  })
 }

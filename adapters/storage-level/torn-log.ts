@@ -1,5 +1,5 @@
 /**
- * Keeps a failed write, including one of the application, from losing later commits. LevelDB goes on appending behind
+ * Keeps a failed write, including one of the application, from losing later commits. LevelDB keeps appending after
  * the partial record, and its next start drops everything after that record. The data is still in memory, so writing
  * it to a table saves it. After a failed sync or table, LevelDB instead rejects all writes until it is reopened.
  */
@@ -8,8 +8,9 @@ import { open, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../../lib/base/errors.ts'
 import { ignoreAbsence } from '../../lib/base/system-errors.ts'
-import { setTimeout } from '../../lib/system/ambient.ts'
+import { atMost } from '../../lib/system/bounded-waits.ts'
 import { removeFile } from '../../lib/system/busy-files.ts'
+import { systemTimers } from '../../lib/system/sleep.ts'
 import { NeedsReopening } from './failures.ts'
 import { logsAmong } from './files.ts'
 
@@ -85,8 +86,7 @@ export class TornLogGuard {
 
   /** A `clear` can take minutes, so one that does not end soon counts as failed. */
   async #awaitClears(): Promise<void> {
-    const late = new Promise((resolve) => setTimeout(resolve, clearWaitMs, 'late'))
-    if ((await Promise.race([Promise.all(this.#clears), late])) === 'late') this.#failures += 1
+    if ((await atMost(systemTimers, clearWaitMs, Promise.all(this.#clears))) === undefined) this.#failures += 1
   }
 
   async #repairLog(unusedKey: string): Promise<void> {

@@ -8,12 +8,12 @@
 
 import { messageOf } from '../../lib/base/errors.ts'
 import { clearInterval, setInterval, wallNow } from '../../lib/system/ambient.ts'
-import { withTimeout } from '../../lib/system/sleep.ts'
+import { atMost, throwNoAnswer } from '../../lib/system/bounded-waits.ts'
+import { systemTimers } from '../../lib/system/sleep.ts'
 import { requireReadableTls } from '../http-shared/pem.ts'
 import { CertificateChain } from './certificate-validity.ts'
 import type { TlsOptions } from './limits.ts'
 import { requireOwnName } from './peer-certificate.ts'
-import { timers } from './sleep.ts'
 
 /** Returns the current certificates, for example by reading their files. */
 export type TlsSource = () => TlsOptions | Promise<TlsOptions>
@@ -83,7 +83,7 @@ export class Certificates {
 
   async #renew(source: TlsSource): Promise<TlsOptions> {
     try {
-      const next = await withTimeout(timers, answerTimeoutMs, Promise.resolve(source()))
+      const next = await atMost(systemTimers, answerTimeoutMs, Promise.resolve(source()), throwNoAnswer)
       let tls = this.#current?.tls
       if (tls === undefined || !isSame(tls, next)) {
         requireAllParts(next)

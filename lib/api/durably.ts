@@ -1,9 +1,9 @@
 /** Waiting for the archive: `Client.durably`, and the waits that keep a job's side effects behind the archive. */
 import { CoordError, hasCode, messageOf } from '../base/errors.ts'
+import { throwIfAborted } from '../system/aborts.ts'
 import { sleep, type Timers } from '../system/sleep.ts'
 import type { CallOptions } from './options/call-options.ts'
 import type { RecipeSession } from './recipe-context.ts'
-import { throwIfAborted } from './waiting/waiting.ts'
 
 type ArchiveSession = Pick<RecipeSession, 'durability' | 'level' | 'awaitArchive'>
 

@@ -151,13 +151,6 @@ export function statView(stat: Stat): Stat {
   return new StatView(stat)
 }
 
-/** Creates an `AbortError` with the same shape as Node's own. */
-export function abortError(signal: AbortSignal): Error {
-  const error = new Error('The operation was aborted', { cause: signal.reason })
-  error.name = 'AbortError'
-  return Object.assign(error, { code: 'ABORT_ERR' })
-}
-
 /** With `strictOrder`, the result of a read that would have reflected a later write. */
 export const overtaken: CallResult = {
   type: 'error',

@@ -1,7 +1,8 @@
 /** Makes calls count as running work, so that the graceful drain waits for them. */
 
+import { stopWaiting, untilAborted } from '../system/bounded-waits.ts'
 import type { Working } from './closing/graceful-drain.ts'
-import { type DrainSignals, untilLimit } from './closing/shutdown.ts'
+import type { DrainSignals } from './closing/shutdown.ts'
 
 export class RunningCalls implements Working {
   readonly #handles: Set<AsyncDisposable>
@@ -32,7 +33,8 @@ export class RunningCalls implements Working {
   }
 
   async finishWork({ limit }: DrainSignals): Promise<void> {
-    if (this.isWorking) await untilLimit(new Promise<void>((resolve) => this.#idleListeners.push(resolve)), limit)
+    if (this.isWorking)
+      await untilAborted(new Promise<void>((resolve) => this.#idleListeners.push(resolve)), limit, stopWaiting)
   }
 
   /** The calls hold no resource, and end with their session. */

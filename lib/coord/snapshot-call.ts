@@ -1,11 +1,11 @@
 /** Argument validation and error handling shared by `exportSnapshot` and `verifySnapshot`. */
 
-import { traced } from '../api/errors/traced.ts'
 import { asListener } from '../api/events/emit.ts'
 import { checkOptions, textOf } from '../api/options/checks.ts'
 import { withJson } from '../api/results.ts'
-import { throwIfAborted } from '../api/waiting/waiting.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
+import { throwIfAborted } from '../system/aborts.ts'
+import { traced } from '../system/traced.ts'
 
 export async function snapshotCall(
   call: string,

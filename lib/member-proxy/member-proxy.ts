@@ -18,8 +18,9 @@ import type { MemberMetrics } from '../runtime/metrics.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
 import { LagAwareTimer } from '../runtime/time/lag-aware-timer.ts'
 import { StallWatch } from '../runtime/time/stall-watch.ts'
+import { throwReason, untilAborted } from '../system/bounded-waits.ts'
 import { every } from '../system/coalesced-task.ts'
-import { sleep, unlessAborted } from '../system/sleep.ts'
+import { sleep } from '../system/sleep.ts'
 import { type ChannelRequest, type MemberView, type Settled, statusMessage } from './member-view.ts'
 
 /** The thread or process that runs the member, as seen by the proxy. */
@@ -223,15 +224,15 @@ export class MemberProxy<Message extends { readonly kind: string } = never> impl
         // Check that stopping the member would not break the quorum. Skip the check if the ensemble's only member is
         // shared by several processes, because another process will restart that member. In a larger ensemble, even a
         // shared member needs the check, because it is briefly unavailable while it restarts.
-        if (!isShared || this.#known.members.length > 1) await unlessAborted(this.#requireMayStop(), signal)
+        if (!isShared || this.#known.members.length > 1) await untilAborted(this.#requireMayStop(), signal, throwReason)
         break
       case 'change': {
         const { add, remove, seats: voters } = request
-        await unlessAborted(this.operatorChannel.request('reconfigure', { add, remove, voters }), signal)
+        await untilAborted(this.operatorChannel.request('reconfigure', { add, remove, voters }), signal, throwReason)
         break
       }
       case 'transfer':
-        await unlessAborted(this.operatorChannel.request('transferLeadership', request.name), signal)
+        await untilAborted(this.operatorChannel.request('transferLeadership', request.name), signal, throwReason)
         break
       default: {
         // Only record the request here: the member leaves the ensemble when it closes.

@@ -64,3 +64,14 @@ const defaultReason = new DOMException('This operation was aborted', 'AbortError
 export function abortNow(controller: AbortController): void {
   controller.abort(defaultReason)
 }
+
+/** Creates an `AbortError` with the same shape as Node's own. */
+export function abortError(signal: AbortSignal): Error {
+  const error = new Error('The operation was aborted', { cause: signal.reason })
+  error.name = 'AbortError'
+  return Object.assign(error, { code: 'ABORT_ERR' })
+}
+
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw abortError(signal)
+}

@@ -3,8 +3,8 @@
  * keep using the client, but no new leadership terms, tasks or queue items are accepted.
  */
 
+import { atMost } from '../../system/bounded-waits.ts'
 import { sleep } from '../../system/sleep.ts'
-import { atMost } from '../waiting/at-most.ts'
 import { closeFromAnywhere, excuseRuns, type HasRunningWork, handBackMsMax, ownRunWaitMs } from './own-close.ts'
 import type { DrainSignals, Shutdown } from './shutdown.ts'
 

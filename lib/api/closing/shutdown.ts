@@ -16,7 +16,7 @@
 
 import type { Clock, Timer } from '../../ports/clock.ts'
 import { abortNow, onAbort, whenAborted } from '../../system/aborts.ts'
-import { atMost } from '../waiting/at-most.ts'
+import { atMost, stopWaiting, untilAborted } from '../../system/bounded-waits.ts'
 
 const phases = ['finish', 'stop', 'return', 'release', 'detach', 'depart'] as const
 type Phase = (typeof phases)[number]
@@ -157,7 +157,7 @@ export class Shutdown {
 
   /** Waits for `work`, but not beyond the end of the phase. Never rejects. */
   until(phase: Phase, work: Promise<unknown> | undefined): Promise<void> {
-    return untilLimit(work, this.endOf(phase))
+    return untilAborted(Promise.resolve(work).then(stopWaiting, stopWaiting), this.endOf(phase), stopWaiting)
   }
 
   /** Ends a phase, after all earlier ones. */
@@ -189,16 +189,4 @@ export class Shutdown {
     this.#ends[phase] ??= new AbortController()
     return this.#ends[phase]
   }
-}
-
-/** Resolves when the promise settles or the signal aborts, whichever comes first. Never rejects. */
-export function untilLimit(waited: Promise<unknown> | undefined, limit: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const release = whenAborted(limit, resolve)
-    const end = (): void => {
-      release()
-      resolve()
-    }
-    Promise.resolve(waited).then(end, end)
-  })
 }

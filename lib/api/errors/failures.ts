@@ -5,7 +5,7 @@ import { CoordError, type ErrorCode, errorCodes, throwAfterEffect } from '../../
 import type { ErrorResult, Operation } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
 import type { CallResult, NodeRead, ReadOperation } from '../../ports/session-link.ts'
-import { withDeeperStack } from './traced.ts'
+import { withDeeperStack } from '../../system/traced.ts'
 
 /**
  * The operation that failed. Its path is used in the error message when the error result has no path, as happens during

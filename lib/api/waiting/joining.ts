@@ -4,10 +4,9 @@
  */
 
 import type { Clock } from '../../ports/clock.ts'
-import { whenAborted } from '../../system/aborts.ts'
+import { abortError, whenAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import type { CloseOptions } from '../options/closing.ts'
-import { abortError } from '../results.ts'
-import { untilAborted } from './waiting.ts'
 
 export interface JoiningLimits {
   readonly clock: Clock

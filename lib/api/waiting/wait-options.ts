@@ -1,9 +1,9 @@
 /** The options `timeoutMs` and `signal`, which the calls that can wait indefinitely share. */
 import { CoordError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { withDeadline } from '../../system/bounded-waits.ts'
 import { emitWarning } from '../../system/warnings.ts'
 import { checkOptions, isObject, isPlain, namesOf, requireMs } from '../options/checks.ts'
-import { withDeadline } from './waiting.ts'
 
 /** Options of a call that waits through outages. */
 export interface WaitOptions {
@@ -39,16 +39,18 @@ export const noteBlocked = (signal: AbortSignal | undefined): void => signal && 
 
 /**
  * Calls `run` with a signal that also aborts after `timeoutMs`, and then rejects with `COORD_TIMEOUT`. With 0, as for a
- * lock, a connected client still makes its requests, until `noteBlocked`.
+ * lock, a connected client still makes its requests, until `noteBlocked`. `call` is the method's name, or creates the
+ * error.
  */
 export function waitWithin<T>(
   waiter: Waiter,
-  call: string,
+  call: string | (() => CoordError),
   { timeoutMs, signal }: WaitOptions,
   run: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
   if (timeoutMs === undefined) return run(signal)
   const late = (): CoordError => {
+    if (typeof call !== 'string') return call()
     const reason = waiter.state === 'connected' ? undefined : waiter.session?.describeDelay()
     return new CoordError('COORD_TIMEOUT', `${call}() timed out after ${timeoutMs} ms${reason ? `: ${reason}` : ''}`)
   }

@@ -4,11 +4,12 @@ import { CoordError } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Consistency, WatchEvent as NodeEvent, StreamEvent, StreamRequest } from '../../ports/session-link.ts'
-import { abortNow, whenAborted } from '../../system/aborts.ts'
-import { traced } from '../errors/traced.ts'
+import { abortError, abortNow, whenAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
+import { traced } from '../../system/traced.ts'
 import type { CallOptions } from '../options/call-options.ts'
 import { isObject } from '../options/checks.ts'
-import { abortError, withJson } from '../results.ts'
+import { withJson } from '../results.ts'
 import type { AnyValue } from '../values/values.ts'
 import {
   checkWaitOptions,
@@ -17,7 +18,6 @@ import {
   waitWithin,
   warnOfIgnoredOptions,
 } from '../waiting/wait-options.ts'
-import { untilAborted } from '../waiting/waiting.ts'
 
 /**
  * An event from `watch()`. With `includeData`, `created` and `changed` events have `data`, or `error` if the data

@@ -12,9 +12,9 @@
 
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { backlog, withReserve } from '../../api/reserve.ts'
-import { untilAborted } from '../../api/waiting/waiting.ts'
 import { currentScope, inScope, type QueuedRun, type WorkScope } from '../../api/work-scope.ts'
 import { isBudgetError } from '../../base/budget-error.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { isOutage } from './failures.ts'
 import type { Stat } from './nodes.ts'
 import { parentOf } from './paths.ts'

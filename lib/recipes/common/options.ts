@@ -1,8 +1,5 @@
-/** The options `signal` and `timeoutMs` of a recipe's methods. */
+/** The option `signal` of a recipe's methods. */
 import { checkOptions, namesOf } from '../../api/options/checks.ts'
-import type { RecipeContext } from '../../api/recipe-context.ts'
-import type { WaitOptions } from '../../api/waiting/wait-options.ts'
-import { withDeadline } from '../../api/waiting/waiting.ts'
 
 /** Options accepted by every recipe method that waits. */
 export interface HandleOptions {
@@ -20,14 +17,4 @@ export const handleOptions: readonly string[] = namesOf<HandleOptions>({ signal:
 export function signalOf(call: string, options: HandleOptions): AbortSignal | undefined {
   checkOptions(call, options, handleOptions)
   return options.signal
-}
-
-/** Calls `run` with a signal that also aborts after `timeoutMs`. `late` then creates the error. */
-export function withinTimeout<T>(
-  { clock }: Pick<RecipeContext, 'clock'>,
-  { timeoutMs, signal }: WaitOptions,
-  late: () => Error,
-  run: (signal: AbortSignal | undefined) => Promise<T>,
-): Promise<T> {
-  return timeoutMs === undefined ? run(signal) : withDeadline({ clock, timeoutMs, signal, late }, run)
 }

@@ -1,9 +1,8 @@
 /** Waits for a quorum, within the request timeout. */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { atMost } from '../../api/waiting/at-most.ts'
-import { throwIfAborted } from '../../api/waiting/waiting.ts'
 import { CoordError } from '../../base/errors.ts'
-import { whenAborted } from '../../system/aborts.ts'
+import { throwIfAborted, whenAborted } from '../../system/aborts.ts'
+import { atMost } from '../../system/bounded-waits.ts'
 import { hasEnded, isAlive, sessionEndedError } from './lifetime.ts'
 import type { Limiter } from './waiting.ts'
 
@@ -28,19 +27,6 @@ export function runQueued<T>(
 /** The error of a call that was never sent, because the client is not connected. */
 export const noQuorumError = ({ session }: Pick<RecipeContext, 'session'>): CoordError =>
   new CoordError('COORD_NO_QUORUM', `the request was not sent: ${session.describeDelay()}`)
-
-/**
- * Awaits a promise, but rejects with `COORD_NO_QUORUM` if the client is not connected when the request timeout expires.
- */
-export function withRequestTimeout<T>(context: RecipeContext, waited: Promise<T>): Promise<T> {
-  let timer: { cancel(): void } | undefined
-  const late = new Promise<never>((_resolve, reject) => {
-    timer = context.clock.setTimer(context.requestTimeoutMs, () => {
-      if (context.state !== 'connected') reject(noQuorumError(context))
-    })
-  })
-  return Promise.race([waited, late]).finally(() => timer?.cancel())
-}
 
 /**
  * Waits until the client is connected to a quorum, the client closes or the deadline passes. Returns whether the client

@@ -1,8 +1,9 @@
 /** Concurrency limiting and retry backoff for recipes. */
 
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { PromiseQueue, throwIfAborted } from '../../api/waiting/waiting.ts'
+import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
 import { backoffMs } from '../../base/backoff.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
 import { sleep } from '../../system/sleep.ts'
 
 /** Limits the number of concurrent jobs. Starting thousands of jobs in one turn would block the event loop. */

@@ -6,8 +6,8 @@
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { hasKeyValue } from '../../api/recipe-context.ts'
 import { valuesReadMax } from '../../api/values/size-limits.ts'
-import { atMost } from '../../api/waiting/at-most.ts'
 import type { ChildValue, Consistency } from '../../ports/session-link.ts'
+import { atMost } from '../../system/bounded-waits.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
 import { requireKeyValue } from './support.ts'
 

@@ -12,8 +12,8 @@
  */
 import { checkOptions, namesOf, requireCount } from '../../api/options/checks.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { untilAborted } from '../../api/waiting/waiting.ts'
 import { ignoring } from '../../base/errors.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { fromJson, toJson } from '../common/json.ts'
 import { openSession } from '../common/lifetime.ts'

@@ -7,8 +7,8 @@
  */
 
 import type { RecipeSession } from '../../api/recipe-context.ts'
-import { untilAborted } from '../../api/waiting/waiting.ts'
 import { ignoring } from '../../base/errors.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { sequenceOf } from './sequences.ts'
 
 /** The name and czxid of a waiter node. */

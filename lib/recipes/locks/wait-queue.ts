@@ -4,8 +4,9 @@
  */
 import type { MultiOperation, MultiOptions } from '../../api/options/call-options.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { hasCode } from '../../base/errors.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { sleep } from '../../system/sleep.ts'
 import { isConflict, isOutage } from '../common/failures.ts'
 import { ownedBy } from '../common/holder-data.ts'

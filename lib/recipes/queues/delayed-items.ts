@@ -8,8 +8,8 @@
  */
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { throwIfAborted } from '../../api/waiting/waiting.ts'
 import { ignoring } from '../../base/errors.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
 import { readNode } from '../common/nodes.ts'
 import { createIn, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { untilAborted } from '../../api/waiting/waiting.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { type ListingOptions, listChildren } from '../common/parents.ts'
 import { Shared } from '../common/shared.ts'
 import { type Moved, moveDue } from './delayed-items.ts'

@@ -1,10 +1,11 @@
 /** The handle that a consumer uses to complete or release a queue item that it has taken. */
 
-import { type DrainSignals, untilLimit } from '../../api/closing/shutdown.ts'
+import type { DrainSignals } from '../../api/closing/shutdown.ts'
 import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
-import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { CoordError, throwAfterEffect } from '../../base/errors.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
+import { stopWaiting, untilAborted } from '../../system/bounded-waits.ts'
 import { isConflict } from '../common/failures.ts'
 import { isClosed } from '../common/lifetime.ts'
 import { below, parentOf } from '../common/paths.ts'
@@ -118,7 +119,7 @@ export class QueueItem<V> extends Lock {
 
   /** @internal */
   override async finishWork({ limit }: DrainSignals): Promise<void> {
-    await untilLimit(new Promise<void>((resolve) => this.afterEnd(this.#context.clock, resolve)), limit)
+    await untilAborted(new Promise<void>((resolve) => this.afterEnd(this.#context.clock, resolve)), limit, stopWaiting)
     // Release the item before the session closes, or the delivery would count as a failure.
     await this.release()
   }

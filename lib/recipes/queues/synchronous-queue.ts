@@ -12,12 +12,12 @@
 import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
-import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { ownBytes } from '../../base/bytes.ts'
 import { CoordError, ignoring, throwAfterEffect } from '../../base/errors.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { isOutage } from '../common/failures.ts'
 import { deleteOwn, readNode } from '../common/nodes.ts'
-import { withinTimeout } from '../common/options.ts'
 import { listChildren } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
@@ -76,9 +76,7 @@ export class SynchronousQueue<V> {
     const late = (): CoordError =>
       new CoordError('COORD_CONNECTION_LOSS', 'put() timed out, and cannot confirm whether a consumer took the value')
     const limit = { signal, timeoutMs: timeoutMs === undefined ? undefined : timeoutMs + settleMs }
-    await withinTimeout(this.#context, limit, late, (write) =>
-      this.#handOver('put', { timeoutMs, signal: write }, offer),
-    )
+    await waitWithin(this.#context, late, limit, (write) => this.#handOver('put', { timeoutMs, signal: write }, offer))
   }
 
   /** Applies `timeoutMs`. An error that `run` returns, unlike one that it throws, takes precedence over the timeout. */

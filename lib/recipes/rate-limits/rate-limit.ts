@@ -14,8 +14,9 @@ import {
   waitWithin,
   warnOfIgnoredOptions,
 } from '../../api/waiting/wait-options.ts'
-import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
 import { ignoring } from '../../base/errors.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { isOutage } from '../common/failures.ts'
 import { type HandleOptions, handleOptions } from '../common/options.ts'
 import { absolutePath, below, encodedName, nodeName } from '../common/paths.ts'

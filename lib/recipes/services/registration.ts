@@ -2,7 +2,7 @@
 import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { checkWaitOptions, type WaitOptions, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
-import { throwIfAborted } from '../../api/waiting/waiting.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
 import { sleep } from '../../system/sleep.ts'
 import { isOutage } from '../common/failures.ts'
 import { type ProcessRecord, processOf } from '../common/holder-data.ts'

@@ -1,5 +1,6 @@
 /** Writes the progress of a run. One write is in flight at a time, and the next carries only the latest values. */
-import { throwIfAborted, untilAborted } from '../../api/waiting/waiting.ts'
+import { throwIfAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 
 export class ProgressWriter<T extends object> {
   readonly #write: (fields: T) => Promise<void>

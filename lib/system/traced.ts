@@ -4,8 +4,8 @@
  * the caller awaits, V8 appends the awaiting async functions to the trace. This adds no overhead to successful calls.
  */
 
-import { CoordError } from '../../base/errors.ts'
-import { queueMicrotask } from '../../system/ambient.ts'
+import { CoordError } from '../base/errors.ts'
+import { queueMicrotask } from './ambient.ts'
 
 /**
  * The minimum value of `Error.stackTraceLimit` while the library creates an error. Node's default of 10 could be used
