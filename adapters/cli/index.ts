@@ -1,4 +1,5 @@
 /** The `embedded-coord` command as a function, for applications that ship as a single executable. */
+import { isCompiledBunBinary } from '../../lib/system/platform.ts'
 import { UsageError } from './exits.ts'
 import { runAsProcess } from './process.ts'
 
@@ -24,11 +25,10 @@ function argumentsBefore(args: readonly string[]): readonly string[] {
   if (script === undefined || args.some((arg, index) => arg !== given[start + index]))
     throw new UsageError("this command needs runCli to receive the end of the process's own command line")
   const before = given.slice(0, start)
-  return isSingleExecutable(script) ? before : [...process.execArgv, script, ...before]
+  return isSingleExecutable() ? before : [...process.execArgv, script, ...before]
 }
 
-/** Bun runs a compiled program from a virtual directory. */
-function isSingleExecutable(script: string): boolean {
-  if (process.versions['bun'] !== undefined) return /^(?:\/\$bunfs\/|B:[\\/]~BUN[\\/])/.test(script)
+function isSingleExecutable(): boolean {
+  if (process.versions['bun'] !== undefined) return isCompiledBunBinary()
   return process.getBuiltinModule?.('node:sea')?.isSea() === true
 }

@@ -58,6 +58,6 @@ export class DeadlineQueue {
   }
 
   #compact(): void {
-    if (this.#entries.size > 2 * this.#times.size + 100) this.#entries.keep((entry) => this.#isCurrent(entry))
+    this.#entries.compact(this.#times.size, (entry) => this.#isCurrent(entry))
   }
 }

@@ -1,3 +1,6 @@
+/** Fewer obsolete items than this are not worth a compaction. */
+const obsoleteMin = 100
+
 /** A binary min-heap. `first` is the smallest item. */
 export class Heap<T> {
   readonly #items: T[] = []
@@ -28,9 +31,10 @@ export class Heap<T> {
     items[at] = item
   }
 
-  /** Removes every item for which `isKept` returns false. */
-  keep(isKept: (item: T) => boolean): void {
-    const kept = this.#items.filter(isKept)
+  /** For callers that delete lazily: removes the obsolete items once they outnumber the live ones. */
+  compact(liveCount: number, isLive: (item: T) => boolean): void {
+    if (this.#items.length <= 2 * liveCount + obsoleteMin) return
+    const kept = this.#items.filter(isLive)
     this.#items.length = 0
     for (const item of kept) this.push(item)
   }

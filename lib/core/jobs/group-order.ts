@@ -70,9 +70,6 @@ function isAhead(a: Position, b: Position): boolean {
   return typeof b.rank === 'number' || wasSubmittedBefore(a.rank, b.rank)
 }
 
-/** The heap is not compacted until it has at least this many outdated positions. */
-const outdatedMin = 100
-
 export class LongestWaitOrder implements GroupOrder {
   readonly #positions = new Map<string, Position>()
   /**
@@ -141,7 +138,7 @@ export class LongestWaitOrder implements GroupOrder {
     const queued = { ...position }
     this.#open.set(queued.group, queued)
     this.#heap.push(queued)
-    if (this.#heap.size > 2 * this.#open.size + outdatedMin) this.#heap.keep((other) => this.#isCurrent(other))
+    this.#heap.compact(this.#open.size, (other) => this.#isCurrent(other))
   }
 
   #isCurrent(position: Position): boolean {

@@ -10,6 +10,7 @@ export interface QueuedTimer {
 }
 
 const isBefore = (a: QueuedTimer, b: QueuedTimer): boolean => a.at < b.at || (a.at === b.at && a.number < b.number)
+const isLive = ({ isRemoved }: QueuedTimer): boolean => !isRemoved
 
 export class TimerQueue {
   /**
@@ -44,7 +45,7 @@ export class TimerQueue {
     if (timer.isRemoved) return
     timer.isRemoved = true
     this.#size -= 1
-    if (this.#heap.size > 2 * this.#size + 100) this.#heap.keep(({ isRemoved }) => !isRemoved)
+    this.#heap.compact(this.#size, isLive)
     while (this.#heap.first?.isRemoved === true) this.#heap.pop()
   }
 }
