@@ -21,7 +21,7 @@ export interface SessionRoute {
   readonly timeoutMs: number
 }
 
-export interface OpenOptions {
+interface OpenOptions {
   /** The process id that the ensemble reports as the session's owner. Defaults to the id of this process. */
   readonly pid?: number | undefined
   /** The session timeout. */

@@ -9,7 +9,7 @@ import { joined, type TreeSource, walkTree } from './walk-tree.ts'
 
 const limitsName = '/zookeeper_limits'
 
-export interface FoundQuota {
+interface FoundQuota {
   /** The path relative to the root of the tree, or '' for the root itself. */
   readonly path: string
   readonly limits: QuotaLimits

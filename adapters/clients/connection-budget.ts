@@ -20,7 +20,7 @@ interface Connection {
   on(event: 'message' | 'close', listener: () => void): unknown
 }
 
-export interface ConnectionBudget {
+interface ConnectionBudget {
   /** Whether the connection is still open. */
   readonly isHere: () => boolean
   /** Marks the client as authenticated, which lifts the byte limit for unauthenticated peers. */

@@ -6,7 +6,7 @@
 import type { Clock } from '../../lib/ports/clock.ts'
 import { atMost, throwNoAnswer } from '../../lib/system/bounded-waits.ts'
 
-export interface LoginLimits {
+interface LoginLimits {
   /** The maximum number of concurrent logins. */
   readonly loginsMax: number
   /**

@@ -4,7 +4,7 @@
  */
 import { isFromPage, isOwnPage, mayBeLocal, type Sent } from '../http-shared/requests.ts'
 
-export type UpgradeRejection = readonly [status: number, text: string]
+type UpgradeRejection = readonly [status: number, text: string]
 
 export function rejectionOf(
   request: Sent,

@@ -7,9 +7,9 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls'
 import { messageOf } from '../../lib/base/errors.ts'
 
 /** The label that error messages use for each option, for example `tls.ca` or `--ca ca.crt`. */
-export type TlsNames = Readonly<Record<'key' | 'cert' | 'ca', string>>
+type TlsNames = Readonly<Record<'key' | 'cert' | 'ca', string>>
 
-export const tlsOptionNames: TlsNames = { key: 'tls.key', cert: 'tls.cert', ca: 'tls.ca' }
+const tlsOptionNames: TlsNames = { key: 'tls.key', cert: 'tls.cert', ca: 'tls.ca' }
 
 const marker = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/g
 const block = /^-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[ \t]*$[^-]*^-----END [A-Z\d ]+-----[ \t]*$/gm

@@ -11,7 +11,7 @@ export interface PageFile {
   readonly text: string
 }
 
-export type PageFiles = Readonly<Record<string, PageFile | undefined>>
+type PageFiles = Readonly<Record<string, PageFile | undefined>>
 
 let files: Promise<PageFiles> | undefined
 

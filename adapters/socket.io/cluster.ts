@@ -61,7 +61,7 @@ export interface NamespaceHandler {
   onGap(): void
 }
 
-export interface ClusterSettings {
+interface ClusterSettings {
   readonly context: RecipeContext
   readonly topic: Topic<Buffer>
   readonly group: Group<Buffer>

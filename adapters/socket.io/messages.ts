@@ -33,7 +33,7 @@ interface Emit extends Selection {
 
 export type Broadcast = { readonly type: 'broadcast' } & Emit
 
-export type SocketCommand = Selection &
+type SocketCommand = Selection &
   (
     | { readonly type: 'join' | 'leave'; readonly targetRooms: Room[] }
     | { readonly type: 'disconnect'; readonly close: boolean }

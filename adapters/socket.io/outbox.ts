@@ -21,7 +21,7 @@ const batchBytesMax = dataBytesMax / 2
 /** The approximate memory overhead of a buffered message, which counts towards the buffer limits. */
 export const bytesPerMessage = 200
 
-export interface OutboxSettings {
+interface OutboxSettings {
   readonly serverId: string
   readonly batchMs: number
   readonly bufferBytes: number

@@ -9,7 +9,7 @@ import { codeOf } from '../../lib/base/system-errors.ts'
 import { exclusiveOpenFlags, isWindows } from '../../lib/system/platform.ts'
 import { type HeldLock, lockedError, noLock } from './held-lock.ts'
 
-export interface PinnedDirectory extends HeldLock {
+interface PinnedDirectory extends HeldLock {
   readonly stats: BigIntStats
   /** Whether the descriptor excludes other processes. */
   readonly isExclusive: boolean

@@ -15,7 +15,7 @@ import type { Connection, ConnectionHandlers } from '../../lib/ports/index.ts'
  */
 export type Schedule = (callback: () => void) => void
 
-export interface EndOptions {
+interface EndOptions {
   readonly remoteAddress: string
   /** The maximum size of a frame that this end accepts. */
   readonly frameBytesMax: number

@@ -18,7 +18,7 @@ import { requireOwnName } from './peer-certificate.ts'
 /** Returns the current certificates, for example by reading their files. */
 export type TlsSource = () => TlsOptions | Promise<TlsOptions>
 
-export interface CertificatesOptions {
+interface CertificatesOptions {
   /** The interval at which the certificates are reloaded and checked for expiry. */
   readonly checkMs: number
   /** The member name to which this member's certificate must be issued. If undefined, the name is not checked. */

@@ -36,7 +36,7 @@ export function isProbe({ url = '' }: IncomingMessage): boolean {
   return url.endsWith(query)
 }
 
-export interface OwnAddress {
+interface OwnAddress {
   readonly address: string
   /**
    * The random token that identifies this process's listener. A response with another token comes from another process.

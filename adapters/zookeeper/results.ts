@@ -10,7 +10,7 @@ import { codeOf } from './protocol.ts'
 import type { WireStat } from './records.ts'
 import type { SendRequest } from './wire-connection.ts'
 
-export type FailedResult = Extract<CallResult, { type: 'error' }>
+type FailedResult = Extract<CallResult, { type: 'error' }>
 
 export function failed(code: ErrorCode, reason?: string, path?: string): FailedResult {
   return { type: 'error', code, reason, path }

@@ -4,7 +4,7 @@
  */
 import { CoordError } from './errors.ts'
 
-export interface BuiltInAdapter {
+interface BuiltInAdapter {
   /** Creates the error for a second concurrent member. Undefined if several members can share the adapter. */
   readonly inUseError: (() => Error) | undefined
   /** Resets the adapter to its initial state if it has been closed. */

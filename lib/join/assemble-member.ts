@@ -27,7 +27,7 @@ import type { JoinContext } from './join-context.ts'
 import type { MemberAdapters } from './member-adapters.ts'
 import { limitsOf, partsOf } from './settings.ts'
 
-export interface AssembledMember {
+interface AssembledMember {
   readonly member: Member
   readonly coord: Coord<unknown>
   readonly transport: Transport | undefined

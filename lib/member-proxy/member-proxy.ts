@@ -48,7 +48,7 @@ export interface MemberRunner {
   close(timeoutMs: number | undefined, leaves: boolean): Promise<void>
 }
 
-export interface MemberProxyOptions<Message> {
+interface MemberProxyOptions<Message> {
   readonly clock: Clock
   readonly runner: MemberRunner
   /** The name to report for the member until its first status update arrives. */

@@ -50,11 +50,7 @@ export function failuresIn(filter: FailureFilter): Failures {
   }
 }
 
-export type JobFinder = (
-  name: string,
-  data: Uint8Array | undefined,
-  ...texts: readonly (string | undefined)[]
-) => boolean
+type JobFinder = (name: string, data: Uint8Array | undefined, ...texts: readonly (string | undefined)[]) => boolean
 
 /**
  * Returns a predicate that tests whether a job contains the string `search`. The predicate searches the job's id and

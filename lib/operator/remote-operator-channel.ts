@@ -10,7 +10,7 @@ import { fetchSnapshot } from './fetch-snapshot.ts'
 import { OperatorClient } from './operator-client.ts'
 import type { OperatorCall } from './server.ts'
 
-export interface RemoteOperatorChannelOptions {
+interface RemoteOperatorChannelOptions {
   readonly clock: Clock
   /** Opens a channel for operator requests (connection purpose `ask`) to an `OperatorServer`. */
   readonly dial: () => Promise<Channel>

@@ -5,7 +5,7 @@ import { sleep } from '../system/sleep.ts'
 import { type ChangeReport, changed, unchanged } from './change-report.ts'
 import type { OperatorCall } from './server.ts'
 
-export interface TransferOptions {
+interface TransferOptions {
   /** The name of the new leader. If undefined, the current leader chooses. */
   readonly name: string | undefined
   readonly reason: string | undefined
@@ -13,7 +13,7 @@ export interface TransferOptions {
   readonly timeoutMs: number
 }
 
-export interface TransferReport extends ChangeReport {
+interface TransferReport extends ChangeReport {
   readonly leader: string | undefined
   readonly epoch: number
 }

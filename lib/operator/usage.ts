@@ -17,7 +17,7 @@ interface Totals {
 }
 
 /** The size of a node together with its descendants. */
-export interface SubtreeUsage extends Readonly<Totals> {
+interface SubtreeUsage extends Readonly<Totals> {
   readonly path: string
 }
 

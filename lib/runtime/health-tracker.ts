@@ -14,7 +14,7 @@ import type { Timer } from '../ports/clock.ts'
 import type { SessionFeed } from './sessions/session-feed.ts'
 import type { MemberStore } from './store/member-store.ts'
 
-export interface HealthContext {
+interface HealthContext {
   readonly store: Pick<MemberStore, 'committer' | 'checkpoints'>
   readonly feed: Pick<SessionFeed, 'isHeld' | 'onInstalled'>
   /** Schedules rebuilding the state from the store. Returns undefined if the store does not support that. */

@@ -22,7 +22,7 @@ import { fullGrant } from '../remote/server/grant.ts'
 import { RemoteHost } from '../remote/server/remote-host.ts'
 import { localServedLimits } from '../remote/server/serving.ts'
 
-export interface HostServerOptions {
+interface HostServerOptions {
   readonly coord: Coord<unknown>
   /** Resolves when the shared member is ready to open sessions. */
   readonly served: Promise<void>

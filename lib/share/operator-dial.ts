@@ -36,7 +36,7 @@ export function isShared(directory: string, isGuess: boolean): boolean {
   }
 }
 
-export interface OperatorDialOptions {
+interface OperatorDialOptions {
   readonly clock: Clock
   readonly purpose: OperatorPurpose
   /** How long to wait for a process to start hosting the shared member. */

@@ -30,7 +30,7 @@ export function mayRestrict({ mode }: Pick<FileStats, 'mode'>, names: readonly s
   return hasMemberData(names) || ((mode & 0o7777) === (setGroupId | 0o770) && names.every(isOwnEntry))
 }
 
-export interface ForeignEntry {
+interface ForeignEntry {
   /** The entry's path, relative to the shared directory. */
   readonly name: string
   readonly uid: number

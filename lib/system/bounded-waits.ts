@@ -61,7 +61,7 @@ export function untilAborted<T, Aborted = never>(
   return onAbort === undefined ? settled.catch(rethrow) : settled
 }
 
-export interface Deadline {
+interface Deadline {
   readonly clock: Timers
   readonly timeoutMs: number
   /** The caller's abort signal. */

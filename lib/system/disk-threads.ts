@@ -42,7 +42,7 @@ parentPort.on('message', ({ id, name, args }) => {
 /** The rejection of a call that no thread could start. The caller must use the pool instead. */
 export class NoThreadError extends Error {}
 
-export interface ThreadResult {
+interface ThreadResult {
   /** The result of the synchronous function of `node:fs`. Stats have only their numeric fields. */
   readonly result: unknown
   readonly thread: DiskThread

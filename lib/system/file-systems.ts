@@ -12,7 +12,7 @@ const localTypes: ReadonlySet<number> = new Set([
   0x794c_7630, // overlayfs
 ])
 
-export interface FileSystem {
+interface FileSystem {
   /** The `statfs` type number. */
   readonly type: number
   /** Whether the file system is known to be attached to this machine only. */

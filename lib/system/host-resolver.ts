@@ -10,7 +10,7 @@ import type { LookupAddress, LookupOptions } from 'node:dns'
 export type HostQuery = Pick<LookupOptions, 'family' | 'hints'> & { readonly hostname: string }
 type Addresses = readonly LookupAddress[]
 
-export interface HostResolverOptions {
+interface HostResolverOptions {
   /** Resolves a name on libuv's thread pool. */
   lookup(query: HostQuery): Promise<Addresses>
   now(): number

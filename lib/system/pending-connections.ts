@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import { clearTimeout, setTimeout } from './ambient.ts'
 
-export interface PendingConnectionLimits {
+interface PendingConnectionLimits {
   /** The maximum number of pending connections. At the limit, the oldest connection is closed. */
   readonly max: number
   /** The maximum number of pending connections per remote address. Defaults to `max`. */

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../ports/clock.ts'
 import { BootClock } from '../runtime/time/boot-clock.ts'
 import type { Scheduler } from './scheduler.ts'
 
-export interface ProcessOptions {
+interface ProcessOptions {
   /** The value of the monotonic clock at the start of the simulation. */
   readonly offsetMs: number
   /** The rate of the process's clocks relative to simulation time, where 1 means no drift. */

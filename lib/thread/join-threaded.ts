@@ -26,7 +26,7 @@ import { errorOf, type ThreadData, type ThreadReport, UnloadedModule } from './m
 import { movableOptions } from './movable-options.ts'
 import { ThreadConnector } from './thread-connector.ts'
 
-export interface ThreadedContext {
+interface ThreadedContext {
   readonly parts: Omit<CoordParts, 'member' | 'life'>
   /**
    * Registers this process for liveness detection and returns its incarnation id. Called before the worker thread

@@ -7,7 +7,7 @@
  * The first message on each session channel. It carries the shared memory in which the member's thread publishes the
  * session lease's expiry time.
  */
-export interface SharedLease {
+interface SharedLease {
   readonly kind: 'lease'
   readonly memory: SharedArrayBuffer
 }
@@ -24,7 +24,7 @@ export interface Guard {
 }
 
 /** Instructs the member's thread to stop tracking a znode, because no lock depends on it any more. */
-export interface Unguard {
+interface Unguard {
   readonly kind: 'unguard'
   readonly path: string
   readonly czxid: bigint
@@ -34,7 +34,7 @@ export interface Unguard {
  * A barrier message that the member's thread echoes. The channel is FIFO, so the echo proves that all earlier `guard`
  * messages have been processed.
  */
-export interface GuardBarrier {
+interface GuardBarrier {
   readonly kind: 'guardBarrier'
 }
 

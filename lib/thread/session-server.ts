@@ -18,7 +18,7 @@ import { type MainClock, toMicros } from './main-clock.ts'
 import { isSessionNote, type SessionNote } from './session-notes.ts'
 import { SharedGuard } from './shared-guard.ts'
 
-export interface SessionServerOptions {
+interface SessionServerOptions {
   readonly hosting: ClientHosting
   readonly main: Pick<MainClock, 'now' | 'hasTurned'>
   /** How long an application with a blocked event loop keeps its sessions. */

@@ -17,9 +17,6 @@ export interface Schema<T> {
   readonly isOptional?: boolean
 }
 
-/** The type that a schema decodes to. */
-export type TypeOf<S> = S extends Schema<infer T> ? T : never
-
 export const boolean: Schema<boolean> = {
   write: (writer, value) => writer.boolean(value),
   read: (reader) => reader.boolean(),

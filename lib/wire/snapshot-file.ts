@@ -6,7 +6,7 @@ import { decode, encode } from './cbor.ts'
 import { snapshotRecord, zxid } from './log.ts'
 import { copied, list, natural, struct, text } from './schema.ts'
 
-export interface SnapshotFileHead {
+interface SnapshotFileHead {
   /** The id of the ensemble that the snapshot was taken from. */
   readonly cluster: string
   readonly zxid: Zxid
@@ -17,7 +17,7 @@ export interface SnapshotFileHead {
 }
 
 /** The trailer of a snapshot file. A file without it is truncated. */
-export interface SnapshotFileTail {
+interface SnapshotFileTail {
   readonly chunks: number
   /** SHA-256 of everything before the tail. */
   readonly digest: Uint8Array

@@ -10,7 +10,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { codeOf, isAbsent, isDenied } from '../../../lib/base/system-errors.ts'
 import { isLinux, isRunning, isWindows } from '../../../lib/system/platform.ts'
 
-export interface CommandProcess {
+interface CommandProcess {
   readonly pid: number
   readonly name: string
 }

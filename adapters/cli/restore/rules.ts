@@ -33,7 +33,7 @@ export interface RuleOptions extends Between {
 }
 
 /** Receives findings with the node's path in the backup. */
-export interface RuleListener {
+interface RuleListener {
   readonly obstacle?: (kind: Obstacle, path: string) => void
   readonly remark?: (kind: Remark, path: string) => void
 }

@@ -39,7 +39,7 @@ export interface Progress {
 }
 
 /** Opens the confirmation dialog of an action. Undefined if the visitor has read-only access. */
-export type Act = ((action: Action) => void) | undefined
+type Act = ((action: Action) => void) | undefined
 
 export interface PageContext {
   readonly overview: PageOverview

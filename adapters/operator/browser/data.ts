@@ -31,7 +31,7 @@ function isJson(text: string): boolean {
   }
 }
 
-export interface Token {
+interface Token {
   readonly kind: 'key' | 'string' | 'number' | 'word' | 'mark'
   readonly text: string
 }

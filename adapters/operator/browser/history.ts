@@ -13,7 +13,7 @@ import { type Cells, table } from './table.ts'
 const neverMs = 2 ** 31 - 1
 const shownMax = 200
 
-export interface HistoryProps {
+interface HistoryProps {
   readonly path: string
   /** The zxid of the node's last change. The history is refetched whenever this prop changes. */
   readonly change: string

@@ -8,7 +8,7 @@ import { count, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
 import { type Cells, type TableProps, table, written } from './table.ts'
 
-export interface SectionProps {
+interface SectionProps {
   readonly title: ComponentChild
   /** A short annotation after the title, such as a count. */
   readonly note?: ComponentChild
@@ -16,7 +16,7 @@ export interface SectionProps {
   readonly children?: ComponentChild
 }
 
-export interface ViewProps extends SectionProps {
+interface ViewProps extends SectionProps {
   /** The name and title of the parent view, for the back link. */
   readonly up?: readonly [view: string, title: string] | undefined
 }

@@ -10,7 +10,7 @@ import { fetchAnswer, change as makeChange, ServerError } from './server.ts'
 
 const names: Readonly<Record<Notation, string>> = { json: 'JSON', text: 'Text', hex: 'Hex' }
 
-export interface ValueProps {
+interface ValueProps {
   readonly path: string
   /** The zxid of the node's last change. The data is refetched whenever this prop changes. */
   readonly change: string

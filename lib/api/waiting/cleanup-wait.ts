@@ -5,14 +5,14 @@
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 /** The session that a cleanup needs. */
-export interface CleanupSession {
+interface CleanupSession {
   /** When the session's current outage began, or undefined while it is connected. */
   readonly disconnectedAt: number | undefined
   /** Missing if the session comes from another copy of the package, of release 0.6.0 or earlier. */
   onState?(listener: () => void): () => void
 }
 
-export interface CleanupHooks {
+interface CleanupHooks {
   /** Resolves when no application callback runs. The caller could otherwise end the session beneath a callback. */
   readonly untilIdle?: () => Promise<void>
   /** Called if the wait ends before the cleanup. */

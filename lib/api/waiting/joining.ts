@@ -8,7 +8,7 @@ import { abortError, whenAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 import type { CloseOptions } from '../options/closing.ts'
 
-export interface JoiningLimits {
+interface JoiningLimits {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number

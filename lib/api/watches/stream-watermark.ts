@@ -7,7 +7,7 @@
 import { type Zxid, zxidZero } from '../../base/zxid.ts'
 
 /** Called when a stream becomes covered or stops being covered. The stream has all of its events up to `through`. */
-export type CoverageListener = (stream: number, through: Zxid, isCovered: boolean) => void
+type CoverageListener = (stream: number, through: Zxid, isCovered: boolean) => void
 
 export class StreamWatermark {
   readonly #listener: CoverageListener

@@ -87,7 +87,7 @@ export function strictOwner(clock: Clock, session: () => StreamSession | undefin
 }
 
 /** @internal The constructor arguments of a `Watch`. */
-export interface WatchParts<V> {
+interface WatchParts<V> {
   readonly request: StreamRequest
   readonly signal: AbortSignal | undefined
   readonly owner: WatchOwner

@@ -14,7 +14,7 @@
 import type { LeaseRecord } from './record.ts'
 import { timingOf } from './timing.ts'
 
-export interface Bidder {
+interface Bidder {
   readonly id: string
   /** The last zxid of the bidder's data. */
   readonly zxid: bigint

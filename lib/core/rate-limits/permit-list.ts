@@ -10,7 +10,7 @@
  * immutable, because snapshots reference them.
  */
 export type PermitList = readonly number[]
-export type PermitPairs = readonly (readonly [end: number, count: number])[]
+type PermitPairs = readonly (readonly [end: number, count: number])[]
 
 /** The index of the first `end, count` pair in a permit list. */
 export const firstAt = 2

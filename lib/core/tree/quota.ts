@@ -45,7 +45,7 @@ export interface QuotaLimits {
   readonly hardBytes?: number | undefined
 }
 
-export interface QuotaTerms {
+interface QuotaTerms {
   readonly limits: QuotaLimits
   /** Whether the quota's nodes also count towards the next enclosing quota. */
   readonly isInner: boolean

@@ -17,7 +17,7 @@ const auditIntervalMs = 30_000
  */
 const nodesPerAudit = 500
 
-export interface AuditedMirror {
+interface AuditedMirror {
   readonly roots: readonly string[]
   readonly nodes: ReadonlyMap<string, NodeContent>
   /** Lists the paths of a node's children that the mirror should contain. */

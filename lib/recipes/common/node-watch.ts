@@ -10,7 +10,7 @@ import { hasEnded as isClientOver } from './lifetime.ts'
 import { backOff } from './waiting.ts'
 
 /** One incarnation of a node. A node that is deleted and recreated has a different czxid. */
-export interface NodeIdentity {
+interface NodeIdentity {
   /** The absolute path, including the client's namespace. */
   readonly path: string
   readonly czxid: bigint

@@ -16,7 +16,7 @@ import { below } from '../common/paths.ts'
 import type { JobCommandResult } from './job-commands.ts'
 import { isSameJob, type JobsPaths } from './jobs-tree.ts'
 
-export interface JobTarget {
+interface JobTarget {
   readonly context: RecipeContext<unknown>
   readonly session: RecipeSession
   readonly paths: JobsPaths

@@ -17,7 +17,7 @@ import { backOff } from '../common/waiting.ts'
  * Identifies the job attempt whose outcome is being recorded: the path and czxid of the assignment node, and the path
  * and version of the job node.
  */
-export interface EndingRun {
+interface EndingRun {
   readonly session: RecipeSession
   readonly assignment: string
   readonly token: bigint

@@ -14,7 +14,7 @@ import { untilFeatureLevelKnown } from '../common/quorum.ts'
 import { ancestorAcls } from '../common/shared-ancestors.ts'
 import { fullError } from './submit-unbatched.ts'
 
-export interface JobCommand extends Partial<DecisionRequest<'jobCommands'>['commands'][number]> {
+interface JobCommand extends Partial<DecisionRequest<'jobCommands'>['commands'][number]> {
   readonly action: 'cancel' | 'retry' | 'send' | 'pause' | 'register'
   readonly name: string
 }

@@ -33,7 +33,7 @@ const creditPerOutcome = 16
 const creditMax = 4096
 const bytesPerCredit = 1024
 
-export interface OutcomeSelector {
+interface OutcomeSelector {
   readonly paths: JobsPaths
   /** The stream delivers the outcomes after this zxid. */
   readonly from: bigint

@@ -23,7 +23,7 @@ export const sizeOf = ({ name, value, expected }: KeyCommand): number =>
 const returnsValue = ({ action, expected }: KeyCommand): boolean =>
   action === actions.get || (action === actions.delete && expected === undefined)
 
-export interface StoreAccess {
+interface StoreAccess {
   /** Reads the values of at least the first name. */
   read(names: readonly string[]): Promise<readonly ChildValue[]>
   write(commands: readonly KeyCommand[]): Promise<readonly KeyResult[]>

@@ -12,10 +12,10 @@ import { areJobs } from '../jobs/overview.ts'
 import { isItem, queuePathsOf } from '../queues/queue-tree.ts'
 import { pathsOf } from '../workers/workers-tree.ts'
 
-export const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
+const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
 export type WorkKind = (typeof workKinds)[number]
 
-export interface FoundWork {
+interface FoundWork {
   readonly kind: WorkKind
   readonly path: string
 }

@@ -16,7 +16,7 @@ export interface ServiceOverview {
   readonly instances: readonly InstanceOverview[]
 }
 
-export interface InstanceOverview extends ServiceInstance {
+interface InstanceOverview extends ServiceInstance {
   readonly since: number
   readonly process: ProcessRecord
 }

@@ -22,7 +22,7 @@ interface Listing {
   readonly hasMore: boolean
 }
 
-export class QueueFront {
+class QueueFront {
   /** The item names from the last listing that no `take` call has tried to claim yet. */
   #names: string[] = []
   /** Whether the queue has more items than the last listing returned. */

@@ -29,7 +29,7 @@ export interface ItemClaim {
 }
 
 /** The id, delivery counts and lazily decoded value of an item. */
-export interface ItemContent<V> {
+interface ItemContent<V> {
   readonly bytes: number
   readonly id: string
   readonly attempt: number

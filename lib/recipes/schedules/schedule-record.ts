@@ -30,7 +30,7 @@ export interface FiringRecord {
   readonly error?: string | undefined
 }
 
-export interface StoredFiring extends FiringRecord {
+interface StoredFiring extends FiringRecord {
   /** Whether a process that took over the schedule has already reported this run as unfinished. */
   readonly isReported?: boolean | undefined
 }

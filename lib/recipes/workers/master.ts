@@ -71,7 +71,7 @@ export interface WritePlanner {
 }
 
 /** Specifies the nodes that a master watches and the planner that it uses. */
-export interface MasterOptions {
+interface MasterOptions {
   readonly paths: Pick<WorkersPaths, 'root' | 'masters' | 'failed'>
   /** Creates the planner that computes task assignments. Called each time this process is elected master. */
   readonly planner: () => WritePlanner

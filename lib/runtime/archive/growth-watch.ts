@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ArchiveStore } from './archive-store.ts'
 import { type Listing, seriesOf } from './layout.ts'
 
-export interface GrowthWatchContext {
+interface GrowthWatchContext {
   readonly clock: Clock
   readonly store: ArchiveStore
   readonly warn: (message: string) => void

@@ -7,7 +7,7 @@ import { type BackoffRange, backoffMs } from '../../base/backoff.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import { abortNow, onAbort } from '../../system/aborts.ts'
 
-export interface HedgeOptions {
+interface HedgeOptions {
   readonly clock: Clock
   readonly signal: AbortSignal
   /** The limit for all requests together. It also applies if a request ignores its signal. */

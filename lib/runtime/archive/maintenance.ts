@@ -10,7 +10,7 @@ import { type Chain, findChain, findGarbage, type Listing, objectBytes, seriesOf
 import { findOtherSeries } from './series.ts'
 import type { Source } from './source.ts'
 
-export interface MaintenanceContext {
+interface MaintenanceContext {
   readonly clock: Clock
   readonly store: ArchiveStore
   readonly signal: AbortSignal

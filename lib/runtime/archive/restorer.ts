@@ -31,7 +31,7 @@ import { chooseChain } from './series.ts'
 type Request = Extract<LeaseAction, { type: 'restore' }>
 type Loaded = Partial<Replayed> & Pick<ArchiveReading, 'backupTakenAt'>
 
-export interface RestorerContext {
+interface RestorerContext {
   readonly clock: Clock
   readonly store: ArchiveStore
   readonly settings: ArchiveSettings

@@ -12,7 +12,7 @@ import {
   seriesOf,
 } from './layout.ts'
 
-export interface Series {
+interface Series {
   readonly name: string
   /** The chain of the series' latest ensemble. */
   readonly chain: Chain

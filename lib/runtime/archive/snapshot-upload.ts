@@ -9,7 +9,7 @@ import { sleep } from '../../system/sleep.ts'
 import { freezeRetryMs, writeSnapshot } from '../store/snapshot-file.ts'
 import { encodeHead, formatName, type Head, objectBytes } from './layout.ts'
 
-export interface SnapshotUpload extends Pick<Head, 'keys' | 'origin'> {
+interface SnapshotUpload extends Pick<Head, 'keys' | 'origin'> {
   readonly peer: Peer
   readonly directory: string
   readonly clock: Clock

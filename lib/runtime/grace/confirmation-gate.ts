@@ -10,7 +10,7 @@ import type { ClientHolders } from './client-holders.ts'
 
 const retryMs = 50
 
-export interface ConfirmationGateContext {
+interface ConfirmationGateContext {
   readonly clock: Clock
   readonly holders: Pick<ClientHolders, 'onPersisted' | 'writeFailure'>
   readonly confirm: (tokens: readonly number[]) => void

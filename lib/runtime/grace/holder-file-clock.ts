@@ -7,7 +7,7 @@ import { uptime } from 'node:os'
 import { threadsNow } from '../../system/ambient.ts'
 import { hasSystemWideHrtime } from '../../system/platform.ts'
 
-export interface HolderFileClock {
+interface HolderFileClock {
   /** A suffix for the clock id, which prevents timestamps from different kinds of clock from being compared. */
   readonly idSuffix: string
   /** The current time in milliseconds. */

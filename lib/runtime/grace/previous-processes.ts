@@ -22,7 +22,7 @@ const rescanMs = 100
 /** The number of consecutive failed scans after which the error is assumed to be permanent and a warning is emitted. */
 const quietRescansMax = 50
 
-export interface PreviousProcessesContext {
+interface PreviousProcessesContext {
   readonly options: Pick<MemberOptions, 'clock' | 'liveness' | 'holderFiles'>
   readonly waits: GraceWaits
   /**

@@ -32,7 +32,7 @@ const operatorAddress = 'operator'
 /** The maximum number of unauthenticated connections. Beyond it, the oldest connection is closed. */
 const unauthenticatedMax = 16
 
-export interface OperatorLinksOptions {
+interface OperatorLinksOptions {
   readonly secrets: Secrets
   readonly clock: Clock
   readonly entropy: Entropy
@@ -81,7 +81,7 @@ export class OperatorLinks {
   }
 }
 
-export interface OperatorHandshakeOptions extends Omit<OperatorLinksOptions, 'introduce'> {
+interface OperatorHandshakeOptions extends Omit<OperatorLinksOptions, 'introduce'> {
   readonly purpose: OperatorPurpose
 }
 

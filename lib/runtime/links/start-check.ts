@@ -21,7 +21,7 @@ import type { Link, Zab } from '../../core/zab/zab.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { PeerLinks } from './peer-links.ts'
 
-export interface StartCheckContext {
+interface StartCheckContext {
   readonly clock: Clock
   readonly links: Pick<PeerLinks, 'memberReachedAt' | 'failureOf'>
   /** Returns the addresses from `peers`, or undefined until discovery has completed its first lookup. */

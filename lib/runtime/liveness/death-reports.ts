@@ -33,7 +33,7 @@ interface WatchedIncarnation {
   report: Timer | undefined
 }
 
-export interface DeathReportsOptions {
+interface DeathReportsOptions {
   readonly liveness: LivenessProbe
   /** The incarnation (unique id of this process run) that is recorded in this member's own sessions. */
   readonly own: string | undefined

@@ -8,7 +8,7 @@ import { dial } from '../../system/local-socket.ts'
 import { fingerprintOf, type LivenessSocket, livenessPrefix } from './incarnation.ts'
 import type { LivenessFiles } from './liveness-sweep.ts'
 
-export type ProbeResult =
+type ProbeResult =
   /**
    * The process is alive. `connection` closes when the process exits, and does not keep the local event loop running.
    */

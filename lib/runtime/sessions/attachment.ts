@@ -22,7 +22,7 @@ import type { AttachSessionRequest, CreateSessionRequest, RequestResult } from '
 /** The log entries that attach a session to its host. */
 export type OpeningRequest = CreateSessionRequest | AttachSessionRequest
 
-export type AttachmentState = 'detached' | 'requested' | 'attached' | 'displaced'
+type AttachmentState = 'detached' | 'requested' | 'attached' | 'displaced'
 
 /** The session's state in the local replica. */
 export interface LoggedSession {
@@ -32,7 +32,7 @@ export interface LoggedSession {
 }
 
 /** The outcome, for this member, of applying a `createSession` or `attachSession` log entry. */
-export type AttachOutcome =
+type AttachOutcome =
   | { readonly kind: 'ignored' }
   | { readonly kind: 'attached'; readonly nextCxid: number }
   /**

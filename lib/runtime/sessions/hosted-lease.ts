@@ -19,7 +19,7 @@ import { driftAdjustedMs } from '../../ports/clock-drift.ts'
  */
 type ClientActivity = 'active' | 'reported' | 'silent'
 
-export interface HostedLeaseOptions {
+interface HostedLeaseOptions {
   readonly timeoutMs: number
   readonly clockDriftMax: number
   /**

@@ -19,7 +19,7 @@ export interface BufferLimits {
   readonly bytes: number
 }
 
-export interface BufferedChange extends TreeChange {
+interface BufferedChange extends TreeChange {
   readonly zxid: Zxid
 }
 

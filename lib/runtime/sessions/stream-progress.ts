@@ -12,7 +12,7 @@ import { queueMicrotask } from '../../system/ambient.ts'
 import { CoalescedTask } from '../../system/coalesced-task.ts'
 
 /** A session that has open streams or watches. */
-export interface ProgressReporter {
+interface ProgressReporter {
   reportProgress(): void
 }
 

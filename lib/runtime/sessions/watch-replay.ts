@@ -12,7 +12,7 @@ import { type FiredWatch, type WatchRegistrations, WatchTable } from '../../core
 import { type Portions, portionsOf, registrationsBy, resumedPerTurn } from './watch-resumption.ts'
 import type { WatchStreams } from './watch-streams.ts'
 
-export interface ReplayContext {
+interface ReplayContext {
   readonly watches: WatchTable
   readonly streams: Pick<WatchStreams, 'canResumeFrom' | 'window'>
   readonly readScheduler: { note(count: number): void }

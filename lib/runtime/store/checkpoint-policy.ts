@@ -13,7 +13,7 @@
  */
 import { stableHash } from '../../base/stable-hash.ts'
 
-export interface CheckpointLimits {
+interface CheckpointLimits {
   /** The number of log entries at which a checkpoint is due. */
   readonly checkpointEntries: number
   /** The log size in bytes at which a checkpoint is due. */

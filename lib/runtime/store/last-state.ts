@@ -24,7 +24,7 @@ export interface LastState {
   readonly leftOut: readonly LeftOutEntry[]
 }
 
-export interface LeftOutEntry {
+interface LeftOutEntry {
   /** The entry's zxid, operation and path. */
   readonly text: string
   /** Whether the entry precedes the one that cannot be applied, so that its writer may have seen it succeed. */

@@ -26,7 +26,7 @@ import { doubtIn } from './doubt-note.ts'
 /** The approximate number of bytes decoded per slice, which is about a thousand nodes or log entries. */
 const bytesAtOnce = 0x2_0000
 
-export interface RecoveryHandlers {
+interface RecoveryHandlers {
   readonly clock: Clock
   /** Yields to the event loop. */
   nextTurn(): Promise<void>

@@ -16,7 +16,7 @@ import { hostname } from 'node:os'
 import { monotonicNow, wallNow } from '../../system/ambient.ts'
 import { clockIncludesSuspensions, systemUptime } from '../../system/platform.ts'
 
-export interface TimeSources {
+interface TimeSources {
   /** Returns monotonic milliseconds. May stop while the machine is suspended. */
   readonly monotonic: () => number
   /** Returns milliseconds since the Unix epoch. */

@@ -50,7 +50,7 @@ import { StepWaits, type Wait } from './step-waits.ts'
 import { historyFullError, StepWriter } from './step-writer.ts'
 
 /** How a job is put back after a step's failure. Such a failure never exhausts the job's own attempts. */
-export interface StepRetry {
+interface StepRetry {
   readonly failures: number
   /** The number of the step's failures before this one. */
   readonly earlierFailures: number
