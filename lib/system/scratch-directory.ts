@@ -32,7 +32,8 @@ export async function scratchDirectory(candidates: readonly string[] = defaultDi
 /** Never rejects, because a leftover directory must neither hide the outcome of its work nor end the application. */
 export async function removeScratchDirectory(path: string): Promise<void> {
   try {
-    await rm(path, { recursive: true, force: true })
+    // Listing the directory needs a descriptor, and the lack of one may be what has just failed the work.
+    await rm(path, { recursive: true, force: true, maxRetries: 4 })
   } catch (error) {
     emitWarning(
       'COORD_WARN_STORE',

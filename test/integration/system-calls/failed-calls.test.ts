@@ -37,7 +37,11 @@ const regressions: Readonly<Record<ScenarioName, Readonly<Record<string, string>
   'trio-file': {},
   'trio-level': {},
   export: { 'a used-up quota is named': 'backup write *.part 1 EDQUOT' },
-  'cli-running': { 'a failed cleanup does not end the application': 'backup unlink tmp/* 1 EIO fail 60000' },
+  'cli-running': {
+    'a failed cleanup does not end the application': 'backup unlink tmp/* 1 EIO fail 60000',
+    'a brief lack of descriptors leaves no copy of the data':
+      'backup open tmp/embedded-coord-*/snapshot 1 EMFILE fail 400',
+  },
   'cli-store-file': {},
   'cli-store-level': {
     'a failed read of the copy leaves no incomplete backup': 'backup open tmp/*.log 1 EIO',

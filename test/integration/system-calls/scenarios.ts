@@ -185,6 +185,8 @@ function command(life: Life, ...args: string[]): Promise<boolean> {
     execFile(process.execPath, [life.programs.cli, ...args], options, (error, _, stderr) => {
       if (error?.signal) life.problem('died', error.signal)
       else if (/\n +at /.test(stderr)) life.problem('stack-trace', stderr)
+      // A command cannot know why its member has stopped, so that member's warning must name the cause.
+      else if (error && /closed by the other side/.test(stderr)) life.stopped('member lost', life.notes.join('\n'))
       else if (error) life.stopped('command failed', stderr.trim())
       resolve(!error)
     }),
