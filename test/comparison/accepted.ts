@@ -53,6 +53,11 @@ export const accepted: readonly Accepted[] = [
       "A queue's consumer repeats its follow-ups after a rejection. The previous release stalled before they ran.",
   },
   {
+    line: /^pipelines \| .* \| (\d|1\d) MiB steady: \d+ (jobs|tasks) [^>]* > ×\d+ items of [^>]* > .* \| stalls:/,
+    reason:
+      'Below 20 MiB, a producer that refills one short queue can reach the 95% at which consumers of take() are rejected. Every release can stall there, but runs that wait shorten their queue sooner.',
+  },
+  {
     against: '0.6.0',
     line: /^calls \| .* \| Client\.removeWatches, ms until COORD_NO_WATCHER:/,
     reason: "The rejection waits for the session's earlier calls, because promises settle in the order of their calls.",

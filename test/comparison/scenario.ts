@@ -21,7 +21,7 @@ export interface Outcome {
   readonly costs?: Readonly<Record<string, number | boolean | undefined>>
   /** Durations in milliseconds, of which less is better. */
   readonly times?: Readonly<Record<string, number | undefined>>
-  /** Results, error codes and events. Every change is worse, except from a failure to a text that starts with `ok`. */
+  /** Results, error codes and events. Every change is worse, except from a failure to a string that starts with `ok`. */
   readonly results?: Readonly<Record<string, string | undefined>>
   /** The codes of the warnings. A new code is worse. The runner fills this in. */
   readonly warnings?: readonly string[]
