@@ -46,9 +46,10 @@ const options = {
 
 /**
  * Removes two sources of variance that change the CPU time of identical builds by up to 50 %: V8's pretenuring
- * decisions, which are fixed in the first seconds, and the number of full collections in a small heap.
+ * decisions, which are fixed in the first seconds, and the number of full collections, which depends on the size of
+ * the young generation.
  */
-const execArgv = ['--no-allocation-site-pretenuring', '--min-semi-space-size=16']
+const execArgv = ['--no-allocation-site-pretenuring', '--min-semi-space-size=16', '--max-semi-space-size=16']
 
 /** CPU time of one operation, microseconds. */
 async function cpuTimeOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): Promise<number> {
