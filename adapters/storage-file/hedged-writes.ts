@@ -10,7 +10,7 @@
 import { atMost } from '../../lib/system/bounded-waits.ts'
 import { type Route, viaPool, viaThread } from '../../lib/system/disk.ts'
 import { hasDiskThreads } from '../../lib/system/disk-threads.ts'
-import { systemTimers } from '../../lib/system/sleep.ts'
+import { systemTimers } from '../../lib/system/system-timers.ts'
 import { isPoolBusy, probePool } from '../../lib/system/thread-pool.ts'
 
 /** A write that takes this long may be queued in the thread pool. */

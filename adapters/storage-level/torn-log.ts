@@ -10,7 +10,7 @@ import { messageOf } from '../../lib/base/errors.ts'
 import { ignoreAbsence } from '../../lib/base/system-errors.ts'
 import { atMost } from '../../lib/system/bounded-waits.ts'
 import { removeFile } from '../../lib/system/busy-files.ts'
-import { systemTimers } from '../../lib/system/sleep.ts'
+import { systemTimers } from '../../lib/system/system-timers.ts'
 import { NeedsReopening } from './failures.ts'
 import { logsAmong } from './files.ts'
 

@@ -9,7 +9,7 @@
 import { messageOf } from '../../lib/base/errors.ts'
 import { clearInterval, setInterval, wallNow } from '../../lib/system/ambient.ts'
 import { atMost, throwNoAnswer } from '../../lib/system/bounded-waits.ts'
-import { systemTimers } from '../../lib/system/sleep.ts'
+import { systemTimers } from '../../lib/system/system-timers.ts'
 import { requireReadableTls } from '../http-shared/pem.ts'
 import { CertificateChain } from './certificate-validity.ts'
 import type { TlsOptions } from './limits.ts'

@@ -1,4 +1,5 @@
-import { sleep as pauseBy, systemTimers } from '../../lib/system/sleep.ts'
+import { sleep as pauseBy } from '../../lib/system/sleep.ts'
+import { systemTimers } from '../../lib/system/system-timers.ts'
 
 /**
  * Waits for `ms` milliseconds. Rejects with the signal's reason if `signal` is aborted, and clears the timer so that

@@ -1,0 +1,10 @@
+import { clearTimeout, setTimeout } from './ambient.ts'
+import type { Timers } from './sleep.ts'
+
+/** For adapters, which have no `Clock`. */
+export const systemTimers: Timers = {
+  setTimer: (delayMs, callback) => {
+    const timer = setTimeout(callback, delayMs)
+    return { cancel: () => clearTimeout(timer) }
+  },
+}
