@@ -22,7 +22,7 @@ export function atMost<T, Late = undefined>(
   clock: Timers,
   ms: number | undefined,
   waited: Promise<T>,
-  onTimeout?: (ms: number) => Late | Promise<Late>,
+  onTimeout?: (ms: number) => Late,
 ): Promise<T | NoInfer<Late>> {
   if (ms === undefined) return waited
   return new Promise((resolve, reject) => {
