@@ -19,6 +19,8 @@ import { currentManifest, isDatabaseFile, logsAmong, numberOf, requireCompleteDa
 const keptName = 'coord-opening'
 
 interface Opener {
+  /** Whether another object may have the database open already, in which case there is no recovery to check. */
+  readonly isShared: boolean
   open(overrides: { readonly createIfMissing?: false }): Promise<void>
   close(): Promise<void>
 }
@@ -32,7 +34,7 @@ async function attempt(directory: string, db: Opener): Promise<void> {
   await finishFailedOpening(directory)
   if (!(await requireCompleteDatabase(directory))) return db.open({})
   const names = await readdir(directory)
-  const isKept = await keep(directory, names)
+  const isKept = !db.isShared && (await keep(directory, names))
   // This check finds at least a lasting error, such as a wrong permission.
   if (!isKept) for (const log of logsAmong(names)) await readFile(join(directory, log)).catch(ignoreAbsence)
   try {

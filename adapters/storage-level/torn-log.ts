@@ -8,9 +8,7 @@ import { open, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../../lib/base/errors.ts'
 import { ignoreAbsence } from '../../lib/base/system-errors.ts'
-import { atMost } from '../../lib/system/bounded-waits.ts'
 import { removeFile } from '../../lib/system/busy-files.ts'
-import { systemTimers } from '../../lib/system/system-timers.ts'
 import { NeedsReopening } from './failures.ts'
 import { logsAmong } from './files.ts'
 
@@ -19,6 +17,8 @@ type Write = (...args: unknown[]) => Promise<void>
 /** The methods through which all writes of a classic-level database and its sublevels pass. */
 export interface LevelWrites extends Record<'_put' | '_del' | '_batch' | '_clear', Write> {
   readonly status: string
+  iterator(options: object): { nextv(size: number): Promise<unknown[][]>; close(): Promise<void> }
+  detachResource(resource: object): void
   _chainedBatch(): { _write: Write }
   compactRange(start: string, end: string, options: object): Promise<void>
 }
@@ -27,7 +27,6 @@ export interface LevelWrites extends Record<'_put' | '_del' | '_batch' | '_clear
 const flushesMax = 50
 /** The room that a table and a manifest record may need beyond the size of the logs. */
 const marginBytes = 0x1_0000
-const clearWaitMs = 20
 
 export class TornLogGuard {
   readonly #db: LevelWrites
@@ -44,7 +43,7 @@ export class TornLogGuard {
     // A write may have failed already.
     this.#failures = db.status === 'open' ? 1 : 0
     for (const name of ['_put', '_del', '_batch'] as const) db[name] = this.#observed(db[name].bind(db), this.#writes)
-    db._clear = this.#observed(db._clear.bind(db), this.#clears)
+    db._clear = this.#observed((options) => this.#clearInBatches(options as object), this.#clears)
     const createBatch = db._chainedBatch.bind(db)
     db._chainedBatch = () => {
       const batch = createBatch()
@@ -80,13 +79,30 @@ export class TornLogGuard {
     await write()
     // An earlier write may report its failure later, from another thread.
     if (this.#writes.size > 0) await Promise.all(this.#writes)
-    if (this.#clears.size > 0) await this.#awaitClears()
     if (this.#failures > this.#repairedFailures) await this.#repairLog(unusedKey)
   }
 
-  /** A `clear` can take minutes, so one that does not end soon counts as failed. */
-  async #awaitClears(): Promise<void> {
-    if ((await atMost(systemTimers, clearWaitMs, Promise.all(this.#clears))) === undefined) this.#failures += 1
+  /**
+   * Replaces the native `clear`, which does the same. That can take minutes, and a commit would have to wait for its end
+   * to learn whether a write has failed.
+   */
+  async #clearInBatches(options: object): Promise<void> {
+    const entries = this.#db.iterator({ ...options, keyEncoding: 'buffer', valueEncoding: 'buffer', values: false })
+    // Closing the database must wait for the deletion instead of ending it.
+    this.#db.detachResource(entries)
+    try {
+      for (;;) {
+        const removals = (await entries.nextv(1000)).map(([key]) => ({ type: 'del', key }))
+        if (removals.length === 0) return
+        await this.#db._batch(removals, {})
+      }
+    } finally {
+      await entries.close()
+    }
+  }
+
+  async finishClears(): Promise<void> {
+    await Promise.all(this.#clears)
   }
 
   async #repairLog(unusedKey: string): Promise<void> {

@@ -114,17 +114,51 @@ describe('a LevelDB store', () => {
       await using db = new ClassicLevel(at())
       const failLate = () =>
         new Promise((_, reject) => db.once('write', () => setTimeout(reject, 50, new Error('full'))))
-      Reflect.set(db, `_${method}`, failLate)
+      await db.put('key', 'value')
+      let isWriting = false
+      const name = method === 'put' ? '_put' : '_batch'
+      const write = Reflect.get(db, name).bind(db)
+      Reflect.set(db, name, (...args: [string | { key: unknown }[]]) => {
+        if (typeof args[0] !== 'string' && String(args[0][0]?.key) !== 'key') return write(...args)
+        isWriting = true
+        return failLate()
+      })
       const storage = levelStorage(db.sublevel('coord'))
       await storage.open()
       await storage.commit(appending(1))
       const before = logs()
-      const failed = assert.rejects(method === 'put' ? db.put('key', 'value') : db.clear(), /full/)
+      const failed = assert.rejects(method === 'put' ? db.put('key', 'value') : db.clear({ gte: 'key' }), /full/)
+      await until('the write begins', () => isWriting)
       await storage.commit(appending(2))
       assert.ok(!logs().some((log) => before.includes(log)))
       await failed
       await storage.close()
     })
+
+  it('commits beside a long clear without replacing its log, and finishes that clear before it closes', async () => {
+    await using db = new ClassicLevel(at(), { writeBufferSize: 2 ** 26 })
+    const storage = levelStorage(db.sublevel('coord'))
+    await storage.open()
+    await storage.commit(appending(1))
+    await db.batch(Array.from({ length: 50_000 }, (_, index) => ({ type: 'put', key: `k${1e6 + index}`, value: '' })))
+    const before = logs()
+    const cleared = db.clear({ gte: 'k', lt: 'k1049999', reverse: true, limit: 49_998 })
+    await storage.commit(appending(2))
+    assert.deepEqual(logs(), before)
+    await storage.close()
+    await Promise.all([db.close(), cleared])
+    await db.open()
+    assert.deepEqual(await db.keys({ gte: 'k' }).all(), ['k1000000', 'k1049999'])
+  })
+
+  it('opens a database that another object has open with multithreading', async () => {
+    await append(3)
+    await using first = new ClassicLevel(at(), { multithreading: true })
+    await first.open()
+    const storage = levelStorage(new ClassicLevel(at(), { multithreading: true }))
+    assert.equal((await storage.open()).records.length, 3)
+    await storage.close()
+  })
 
   it('closes its member if the database of its sublevel must be reopened', async () => {
     await using db = new ClassicLevel(at())
