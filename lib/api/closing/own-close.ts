@@ -27,17 +27,18 @@ export type Resumption = (run: ScopedRun, closed: AbortSignal, mayExit: () => bo
 
 // oxlint-disable unicorn/no-thenable -- the class is a promise
 
-/** No exit can follow a promise that is neither awaited nor chained, as in `void close()`. */
+/** No exit can follow a promise whose fulfilment has no handler, as in `void close()` or `close().catch(log)`. */
 class ClosePromise<T = void> extends Promise<T> {
-  isObserved = false
+  /** Shared with the derived promises. */
+  chain = { isObserved: false }
 
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   override then<A = T, B = never>(
     onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    this.isObserved = true
-    return super.then(onFulfilled, onRejected)
+    this.chain.isObserved ||= typeof onFulfilled === 'function'
+    return Object.assign(super.then(onFulfilled, onRejected), { chain: this.chain })
   }
 }
 
@@ -67,7 +68,7 @@ export function closeFromAnywhere(
   const complete = new AbortController()
   // The handles that are closed in turn must not take the run for their caller.
   const closed = inScope({ isActive: false }, close).finally(() => abortNow(complete))
-  const early = untilResumption(run, complete.signal, () => result.isObserved).then(() =>
+  const early = untilResumption(run, complete.signal, () => result.chain.isObserved).then(() =>
     run.hasReturned || complete.signal.aborted ? closed : undefined,
   )
   const result: ClosePromise = new ClosePromise((resolve) => resolve(Promise.race([closed, early]).finally(resume)))

@@ -101,19 +101,21 @@ describe('an exit after a close() that has resolved early @slow', () => {
       assert.deepEqual(free, [!hasCallback, !hasCallback, !hasCallback, false])
     })
 
-  test('cannot follow void close(), so every lock stays until the run has returned', async (ensemble) => {
-    const [coord, other] = ensemble.coords
-    const ledger = await ensemble.until(coord.lock('/ledger'))
-    await ensemble.until(
-      coord.jobs('mails').work(async () => {
-        void coord.close()
-        await ensemble.sleep(1700)
-        return ledger.held
-      }),
-    )
-    const job = await ensemble.until(other.jobs('mails').submit(1))
-    assert.equal(await ensemble.until(job.result()), true)
-  })
+  for (const form of ['void close()', 'close().catch()'])
+    test(`cannot follow ${form}, so every lock stays until the run has returned`, async (ensemble) => {
+      const [coord, other] = ensemble.coords
+      const ledger = await ensemble.until(coord.lock('/ledger'))
+      await ensemble.until(
+        coord.jobs('mails').work(async () => {
+          if (form === 'void close()') void coord.close()
+          else coord.close().catch(assert.ifError)
+          await ensemble.sleep(1700)
+          return ledger.held
+        }),
+      )
+      const job = await ensemble.until(other.jobs('mails').submit(1))
+      assert.equal(await ensemble.until(job.result()), true)
+    })
 
   for (const role of ['leader', 'follower'])
     for (const delayMs of [1, 50])
