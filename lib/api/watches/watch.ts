@@ -6,11 +6,12 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Consistency, WatchEvent as NodeEvent, StreamEvent, StreamRequest } from '../../ports/session-link.ts'
 import { abortError, abortNow, whenAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
-import { traced } from '../../system/traced.ts'
+import { rethrow, traced } from '../../system/traced.ts'
 import type { CallOptions } from '../options/call-options.ts'
 import { isObject } from '../options/checks.ts'
 import { withJson } from '../results.ts'
 import type { AnyValue } from '../values/values.ts'
+import { PromiseQueue } from '../waiting/promise-queue.ts'
 import {
   checkWaitOptions,
   type WaitOptions,
@@ -124,6 +125,8 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
   #disown: (() => void) | undefined
   /** Outlives a `next` that has timed out, so that the following call does not open a second stream. */
   #fetching: Promise<void> | undefined
+  /** Unlike the handlers of a promise, these are removed when a call times out. */
+  readonly #fetchWaiters = new PromiseQueue()
   #pendingNext: Promise<unknown> = Promise.resolve()
 
   /** @internal Applications create watches with `watch()`. */
@@ -153,17 +156,25 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
    * @throws {@link CoordError} `COORD_SESSION_EXPIRED` if the watch belongs to a `Session` that is lost. A client's
    * watch resumes on the next session instead.
    */
-  async next(options: WaitOptions = {}): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
+  next(options: WaitOptions = {}): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
+    const previous = this.#pendingNext
+    const result = this.#nextAfter(previous, options)
+    // This also marks the result as handled, so the caller may await it later.
+    this.#pendingNext = result.catch(() => previous)
+    return result
+  }
+
+  async #nextAfter(
+    previous: Promise<unknown>,
+    options: WaitOptions,
+  ): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
     // The iterator protocol lets a caller pass any value.
     const limits = isObject(options) && waitOptions.some((name) => name in options) ? options : {}
     checkWaitOptions('next', limits)
-    const previous = this.#pendingNext
-    const result = waitWithin({ clock: this.#parts.owner.clock }, 'next', limits, async (signal) => {
+    return await waitWithin({ clock: this.#parts.owner.clock }, 'next', limits, async (signal) => {
       await (signal === undefined ? previous : untilAborted(previous, signal))
       return await this.#next(signal)
     })
-    this.#pendingNext = result.catch(() => previous)
-    return await result
   }
 
   /** Closes the watch. `for await` calls this method when the loop exits early. */
@@ -191,10 +202,15 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
 
   async #next(signal: AbortSignal | undefined): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
     while (this.#buffer.length === 0 && !this.#isClosed) {
-      this.#fetching ??= this.#fetch().finally(() => {
-        this.#fetching = undefined
-      })
-      await untilAborted(this.#fetching, signal)
+      this.#fetching ??= this.#fetch()
+        .finally(() => {
+          this.#fetching = undefined
+        })
+        .then(
+          () => this.#fetchWaiters.resolveAll(),
+          (error: unknown) => this.#fetchWaiters.rejectAll(error),
+        )
+      await this.#fetchWaiters.wait(signal).catch(rethrow)
     }
     if (this.#failure !== undefined) {
       const failure = this.#failure

@@ -267,6 +267,10 @@ export const cycles: Record<string, Cycle> = {
       client.semaphore('/kept/pool', 1).acquire(options),
     ])
   },
+  'stream, polled with a timeout': (client) =>
+    once(client, 'quiet', () => client.watch('/quiet'))
+      .next({ timeoutMs: 5 })
+      .catch(nothing),
   'barriers, abandoned': async (client, id) => {
     await once(client, 'barrier', () => client.barrier('/barrier').set())
     await abandon(client, (options) => client.barrier('/barrier').wait(options))

@@ -104,3 +104,22 @@ describe('timeoutMs', () => {
     await ensemble.until(assert.rejects(put, { code: 'COORD_CONNECTION_LOSS' }), 2100)
   })
 })
+
+describe('a pending next() of a watch', () => {
+  it('may reject before it is awaited', async () => {
+    await using ensemble = await createTestEnsemble(options)
+    const controller = new AbortController()
+    const watch = ensemble.coords[0].watch('/a', { signal: controller.signal })
+    await watch.next()
+    const next = watch.next()
+    await ensemble.advance(10)
+    const unhandled: unknown[] = []
+    const note = (reason: unknown) => unhandled.push(reason)
+    process.on('unhandledRejection', note)
+    controller.abort()
+    await new Promise(setImmediate)
+    process.off('unhandledRejection', note)
+    assert.deepEqual(unhandled, [])
+    await assert.rejects(next, { name: 'AbortError' })
+  })
+})
