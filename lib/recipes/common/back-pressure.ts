@@ -2,7 +2,8 @@
  * Lets a job or task wait when a budget rejects what it adds to a queue (api/reserve.ts), because a rejection would
  * repeat the run from its start. A write that the members accept is unaffected.
  *
- * The run gives up when nothing has left the target queue for five minutes. It uses the reserve in two cases:
+ * The run gives up when nothing has left the target queue for five minutes, or when its worker closes. It uses the
+ * reserve in two cases:
  *
  * - The target is short, so draining it would free no room.
  * - The target is the run's own queue or feeds it, and so may need the run's slot to drain. The run then uses the
@@ -132,9 +133,11 @@ class Feed {
       }
       if (isStuck || context.clock.now() - this.#firstWaitAt >= warnAfterMs)
         warnOfFullQueue(context, run.queuePath, target, this.#rejection)
-      if (isStuck) break
+      // A run that handles the rejection can still finish in its grace period.
+      if (isStuck || run.workerClosing?.aborted === true) break
       run.noteWaitForRoom(target)
-      await untilAborted(backOff(context, tries, run.signal), signal).catch(() => {})
+      const paused = untilAborted(backOff(context, tries, run.signal), run.workerClosing)
+      await untilAborted(paused, signal).catch(() => {})
     }
     throw this.#rejection
   }

@@ -7,7 +7,7 @@ import { warnOnce } from './warn-once.ts'
 const consumerCheckMs = 30_000
 
 export function warnOfFullQueue(context: RecipeContext, queue: string, target: string, rejection: unknown): void {
-  const description = `work of ${queue} waits for room in ${target}. If that queue does not drain, start workers for it, delete data or raise the limit`
+  const description = `work of ${queue} waits for room in ${target}. If that queue does not drain, start workers for it, check that they need no lock of the waiting work, delete data or raise the limit`
   warnOnce('COORD_WARN_RETRYING', context, `room ${target}`, description, textOfError(rejection))
 }
 

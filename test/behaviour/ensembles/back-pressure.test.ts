@@ -41,6 +41,26 @@ describe('back-pressure @slow', () => {
   afterEach(() => setWarningHandler(undefined))
 
   for (const [kind, { open, runs }] of Object.entries(kinds)) {
+    for (const closed of ['worker', 'client'] as const)
+      it(`lets a waiting ${kind} handle its rejection and finish when its ${closed} closes`, async () => {
+        await using ensemble = await createTestEnsemble({ ...options, size: 3 })
+        const [coord, other] = ensemble.coords
+        await open(coord, 'orders').submit(1)
+        await ensemble.until(fill(() => coord.jobs('mails').submit(value)))
+        const outcomes: unknown[] = []
+        const worker = await open(coord, 'orders').work(async () => {
+          await coord
+            .jobs('mails')
+            .submit(value)
+            .catch(({ code }) => outcomes.push(code))
+        })
+        await ensemble.advance(3200)
+        await ensemble.until((closed === 'worker' ? worker : coord).close())
+        await ensemble.until(open(other, 'orders').work(() => void outcomes.push('repeated')))
+        await ensemble.advance(20_000)
+        assert.deepEqual(outcomes, ['COORD_QUOTA_EXCEEDED'])
+      })
+
     it(`shows the queue for which a ${kind} waits, warns once, and applies timeoutMs after the wait`, async () => {
       await using ensemble = await createTestEnsemble(options)
       const [coord] = ensemble.coords
