@@ -32,6 +32,7 @@ export function openWithoutLoss(directory: string, db: Opener): Promise<void> {
 
 async function attempt(directory: string, db: Opener): Promise<void> {
   await finishFailedOpening(directory)
+  await undoFailedCreation(directory)
   if (!(await requireCompleteDatabase(directory))) return db.open({})
   const names = await readdir(directory)
   const isKept = !db.isShared && (await keep(directory, names))
@@ -94,6 +95,18 @@ async function finishFailedOpening(directory: string): Promise<void> {
   for (const log of logsAmong(names))
     if (!kept.includes(log) && (await stat(join(directory, log))).size > 0) return discard(directory)
   await putBack(directory)
+}
+
+/** A new database has no earlier state to keep. It deletes its first manifest before it accepts any write. */
+async function undoFailedCreation(directory: string): Promise<void> {
+  const [firstManifest, firstLog] = ['MANIFEST-000001', '000003.log']
+  // A manifest exists before CURRENT names it, so this order is safe even if another program is creating the database.
+  const manifest = await currentManifest(directory).catch(ignoreAbsence)
+  const names = (await readdir(directory)).filter(isDatabaseFile)
+  if (manifest === undefined || names.some((name) => !['CURRENT', firstManifest, firstLog].includes(name))) return
+  if (names.includes(manifest) || ![manifest, ...names].includes(firstManifest)) return
+  if (names.includes(firstLog) && (await stat(join(directory, firstLog))).size > 0) return
+  for (const name of [firstLog, 'CURRENT']) await removeFile(join(directory, name))
 }
 
 /** The files of the failed opening stay until LevelDB overwrites or deletes them. */

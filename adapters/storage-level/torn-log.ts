@@ -43,7 +43,10 @@ export class TornLogGuard {
     // A write may have failed already.
     this.#failures = db.status === 'open' ? 1 : 0
     for (const name of ['_put', '_del', '_batch'] as const) db[name] = this.#observed(db[name].bind(db), this.#writes)
-    db._clear = this.#observed((options) => this.#clearInBatches(options as object), this.#clears)
+    const clearAtOnce = this.#observed(db._clear.bind(db), this.#writes)
+    const clearInBatches = this.#observed((options) => this.#clearInBatches(options as object), this.#clears)
+    // Only the native method outlasts the closing of its snapshot.
+    db._clear = (options) => ((options as { snapshot?: unknown }).snapshot ? clearAtOnce : clearInBatches)(options)
     const createBatch = db._chainedBatch.bind(db)
     db._chainedBatch = () => {
       const batch = createBatch()
@@ -87,7 +90,8 @@ export class TornLogGuard {
    * to learn whether a write has failed.
    */
   async #clearInBatches(options: object): Promise<void> {
-    const entries = this.#db.iterator({ ...options, keyEncoding: 'buffer', valueEncoding: 'buffer', values: false })
+    const keysOnly = { keys: true, values: false, keyEncoding: 'buffer', valueEncoding: 'buffer', signal: undefined }
+    const entries = this.#db.iterator({ ...options, ...keysOnly })
     // Closing the database must wait for the deletion instead of ending it.
     this.#db.detachResource(entries)
     try {

@@ -151,6 +151,17 @@ describe('a LevelDB store', () => {
     assert.deepEqual(await db.keys({ gte: 'k' }).all(), ['k1000000', 'k1049999'])
   })
 
+  it('clears as LevelDB does with a closing snapshot, or with the options of an iterator', async () => {
+    await using db = new ClassicLevel(at())
+    levelStorage(db.sublevel('coord'))
+    await db.batch(Array.from({ length: 4000 }, (_, index) => ({ type: 'put', key: `${1000 + index}`, value: '' })))
+    const snapshot = db.snapshot()
+    await Promise.all([db.clear({ lt: '3000', snapshot }), snapshot.close()])
+    const range = { gt: '3000', keys: false, signal: AbortSignal.abort() }
+    await db.clear(range)
+    assert.deepEqual(await db.keys().all(), ['3000'])
+  })
+
   it('opens a database that another object has open with multithreading', async () => {
     await append(3)
     await using first = new ClassicLevel(at(), { multithreading: true })

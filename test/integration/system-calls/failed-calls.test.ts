@@ -20,6 +20,7 @@ const regressions: Readonly<Record<ScenarioName, Readonly<Record<string, string>
     'a log that cannot be opened is kept': 'restart open d/*.log 1 EACCES',
     'a failed check for CURRENT starts no new database': 'restart stat d/CURRENT 2 EIO',
     'a rename of CURRENT that reports an error is undone': 'restart rename d/*.dbtmp 1 EIO after',
+    'a new database survives a rename that reports an error': 'first-start rename d/*.dbtmp 2 EIO after',
     'a failed first commit is not called damage': 'first-start write d/*.log 1 ENOSPC',
   },
   sublevel: {
