@@ -123,8 +123,8 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
   readonly #ending = new AbortController()
   readonly #release: (() => void) | undefined
   #disown: (() => void) | undefined
-  /** Outlives a `next` that has timed out, so that the following call does not open a second stream. */
-  #fetching: Promise<void> | undefined
+  /** A fetch outlives a `next` that has timed out, so that the following call does not open a second stream. */
+  #isFetching = false
   /** Unlike the handlers of a promise, these are removed when a call times out. */
   readonly #fetchWaiters = new PromiseQueue()
   #pendingNext: Promise<unknown> = Promise.resolve()
@@ -202,14 +202,17 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
 
   async #next(signal: AbortSignal | undefined): Promise<IteratorResult<StreamedEvent<V>, undefined>> {
     while (this.#buffer.length === 0 && !this.#isClosed) {
-      this.#fetching ??= this.#fetch()
-        .finally(() => {
-          this.#fetching = undefined
-        })
-        .then(
-          () => this.#fetchWaiters.resolveAll(),
-          (error: unknown) => this.#fetchWaiters.rejectAll(error),
-        )
+      if (!this.#isFetching) {
+        this.#isFetching = true
+        this.#fetch()
+          .finally(() => {
+            this.#isFetching = false
+          })
+          .then(
+            () => this.#fetchWaiters.resolveAll(),
+            (error: unknown) => this.#fetchWaiters.rejectAll(error),
+          )
+      }
       await this.#fetchWaiters.wait(signal).catch(rethrow)
     }
     if (this.#failure !== undefined) {
