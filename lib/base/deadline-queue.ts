@@ -10,7 +10,7 @@ interface Entry {
 const isBefore = (a: Entry, b: Entry): boolean => (a.at === b.at ? a.subject < b.subject : a.at < b.at)
 
 export class DeadlineQueue {
-  readonly #times = new Map<string, number>()
+  readonly #current = new Map<string, Entry>()
   /**
    * Cancelled and superseded entries are removed lazily. Compaction bounds the heap to about twice the number of
    * subjects.
@@ -19,7 +19,7 @@ export class DeadlineQueue {
 
   /** The number of subjects. */
   get size(): number {
-    return this.#times.size
+    return this.#current.size
   }
 
   /** The earliest deadline, or undefined if the queue is empty. */
@@ -33,15 +33,16 @@ export class DeadlineQueue {
 
   /** Sets the deadline for `subject`, unless it already has an earlier deadline. */
   schedule(subject: string, at: number): void {
-    const known = this.#times.get(subject)
-    if (known !== undefined && known <= at) return
-    this.#times.set(subject, at)
-    this.#entries.push({ subject, at })
+    const known = this.#current.get(subject)
+    if (known !== undefined && known.at <= at) return
+    const entry = { subject, at }
+    this.#current.set(subject, entry)
+    this.#entries.push(entry)
     this.#compact()
   }
 
   cancel(subject: string): void {
-    if (this.#times.delete(subject)) this.#compact()
+    if (this.#current.delete(subject)) this.#compact()
   }
 
   /** Removes and returns the next subject whose deadline has passed. */
@@ -49,15 +50,16 @@ export class DeadlineQueue {
     const { nextAt } = this
     if (nextAt === undefined || nextAt > now) return undefined
     const { subject } = this.#entries.pop() as Entry
-    this.#times.delete(subject)
+    this.#current.delete(subject)
     return subject
   }
 
-  #isCurrent({ subject, at }: Entry): boolean {
-    return this.#times.get(subject) === at
+  /** Compares by identity, so that scheduling the same time again does not revive a cancelled entry. */
+  #isCurrent(entry: Entry): boolean {
+    return this.#current.get(entry.subject) === entry
   }
 
   #compact(): void {
-    this.#entries.compact(this.#times.size, (entry) => this.#isCurrent(entry))
+    this.#entries.compact(this.#current.size, (entry) => this.#isCurrent(entry))
   }
 }
