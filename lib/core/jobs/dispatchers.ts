@@ -14,6 +14,7 @@ import { PathIndex } from '../tree/path-index.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
+import { ChangesByQueue } from './changes-by-queue.ts'
 import { JobDispatcher } from './dispatcher.ts'
 import type { GroupPin } from './group-order.ts'
 import { mayDecideAtLevel4 } from './level-4.ts'
@@ -152,10 +153,14 @@ export class JobDispatchers implements Decider<'jobs'> {
     if (addressed !== undefined) concerned.add(addressed)
     const scanned = context.changes.length
     yield* this.#addChanged(concerned, context.changes, 0)
-    for (const dispatcher of concerned) if (dispatcher.usesSteps(tree)) yield* dispatcher.sweep(context, hasSucceeded)
+    let byQueue = concerned.size > 1 ? new ChangesByQueue(context, this.#dispatchers) : undefined
+    for (const dispatcher of concerned)
+      if (dispatcher.usesSteps(tree))
+        yield* dispatcher.sweep(context, byQueue === undefined ? context : yield* byQueue.of(dispatcher), hasSucceeded)
     // The sweep may have changed other queues: deleting a child job's step history wakes the parent job, which can be
     // in any queue. Run those dispatchers too.
     if (context.changes.length > scanned) yield* this.#addChanged(concerned, context.changes, scanned)
+    if (concerned.size > 1) byQueue ??= new ChangesByQueue(context, this.#dispatchers)
     for (const dispatcher of concerned) {
       if (tree.find(dispatcher.root) === undefined) {
         this.#dispatchers.delete(dispatcher.root)
@@ -164,7 +169,7 @@ export class JobDispatchers implements Decider<'jobs'> {
         this.#delayEnds.cancel(dispatcher.root)
         continue
       }
-      yield* dispatcher.complete(context, hasSucceeded)
+      yield* dispatcher.complete(context, byQueue === undefined ? context : yield* byQueue.of(dispatcher), hasSucceeded)
       this.#count(dispatcher, dispatcher.indexSize)
       this.#due.cancel(dispatcher.root)
       this.#due.schedule(dispatcher.root, dispatcher.dueAt)

@@ -10,6 +10,7 @@ import type { EvaluationContext } from '../tree/evaluate.ts'
 import type { ZnodeFields } from '../tree/packed-node.ts'
 import { nameOf, parentOf } from '../tree/path.ts'
 import type { Steps } from '../tree/steps.ts'
+import type { ChangeSource } from './changes-by-queue.ts'
 import { Folder } from './folder.ts'
 import { notifyParent } from './step-children.ts'
 import { historyNameOf, keyIn } from './step-records.ts'
@@ -82,9 +83,9 @@ export class StepSweeper {
    * @param mayAct Whether to also delete orphaned histories and notify parent jobs whose child was cancelled, replaced
    * or deleted.
    */
-  *sweep(context: EvaluationContext, isNew: boolean, mayAct: boolean): Steps<void> {
+  *sweep(context: EvaluationContext, source: ChangeSource, isNew: boolean, mayAct: boolean): Steps<void> {
     if (isNew) yield* this.#build(context.tree)
-    const taken = yield* this.#take(context, 0, mayAct)
+    const taken = yield* this.#take(context, source, 0, mayAct)
     if (!mayAct || !this.hasGarbage) return
     const parent = new Folder(context, this.#steps)
     let left = deletionsPerEntry
@@ -99,17 +100,17 @@ export class StepSweeper {
       parent.remove(name)
       left -= 1
     }
-    yield* this.#take(context, taken, mayAct)
+    yield* this.#take(context, source, taken, mayAct)
   }
 
   /**
    * Updates the index from the current log entry's tree changes, beginning at position `start`. Returns the position at
    * which the next call should resume.
    */
-  *#take(context: EvaluationContext, start: number, mayAct: boolean): Steps<number> {
+  *#take(context: EvaluationContext, source: ChangeSource, start: number, mayAct: boolean): Steps<number> {
     const { tree } = context
     let index = start
-    for (let change = context.changes.at(index); change !== undefined; change = context.changes.at(++index)) {
+    for (let change = source.changes.at(index); change !== undefined; change = source.changes.at(++index)) {
       const { type, path, data } = change
       const folder = parentOf(path)
       if (folder === this.#steps) {
