@@ -10,6 +10,9 @@ import { emitWarning } from '../system/warnings.ts'
  */
 const openMax = 1000
 
+/** Holding thousands of locks is legitimate. A plain object is the library's own, which the application cannot close. */
+const canLeak = (handle: AsyncDisposable): boolean => !('held' in handle) && handle.constructor !== Object
+
 export class OpenHandles extends Set<AsyncDisposable> {
   readonly #onUse: () => void
   #hasWarned = false
@@ -23,7 +26,7 @@ export class OpenHandles extends Set<AsyncDisposable> {
   override add(handle: AsyncDisposable): this {
     super.add(handle)
     if (this.size === 1) this.#onUse()
-    if (this.size % openMax === 0 && !this.#hasWarned) this.#warnOfMany()
+    if (this.size % openMax === 0 && !this.#hasWarned && canLeak(handle)) this.#warnOfMany()
     return this
   }
 
@@ -36,8 +39,7 @@ export class OpenHandles extends Set<AsyncDisposable> {
   #warnOfMany(): void {
     const counts = new Map<string, number>()
     for (const handle of this) {
-      // Locks do not count towards the leak warning, because holding thousands of locks is legitimate.
-      if (!('held' in handle)) counts.set(handle.constructor.name, (counts.get(handle.constructor.name) ?? 0) + 1)
+      if (canLeak(handle)) counts.set(handle.constructor.name, (counts.get(handle.constructor.name) ?? 0) + 1)
     }
     for (const [name, count] of counts) {
       if (count < openMax) continue
