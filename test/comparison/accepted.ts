@@ -31,6 +31,10 @@ export const accepted: readonly Accepted[] = [
       'Work that a budget holds up warns, even if it catches the rejection. A run that waits for room keeps its slot.',
   },
   {
+    line: /^pipelines \| .* > .*(late|no) worker.* \| COORD_WARN_NO_WORKERS:/,
+    reason: 'The queue really has no worker. The previous release stalled before it submitted to that queue.',
+  },
+  {
     line: /^pipelines \| .* > .* \| rejects unrelated writes:/,
     reason: 'A run that waits takes room as soon as there is any, so its follow-ups can reach into the reserve.',
   },
