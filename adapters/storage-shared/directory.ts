@@ -34,7 +34,11 @@ async function create(directory: string, mode?: number): Promise<void> {
     await mkdir(directory, mode)
   } catch (error) {
     // The code is not always EEXIST: Windows reports EPERM for the root of a drive.
-    const found = await stat(directory).catch(() => undefined)
+    const found = await stat(directory).catch((cause: unknown) => {
+      // ENOENT means a dangling link. Any other error explains more than EEXIST does.
+      if (codeOf(error) === 'EEXIST' && codeOf(cause) !== 'ENOENT') throw cause
+      return undefined
+    })
     if (found !== undefined && hasType(found, 'directory')) return
     throw error
   }

@@ -11,6 +11,7 @@ const { RUNS = 40, START = 1, ONLY = '', FAULT } = process.env
 const regressions: Readonly<Record<ScenarioName, Readonly<Record<string, string>>>> = {
   file: {
     'a used-up quota is named': 'first-start create d/* 1 EDQUOT',
+    'a failed stat is not blamed on the path': 'restart stat d 1 EIO',
     'a failed fstat leaks no descriptor of the directory': 'first-start stat d 2 EIO',
     'a failed fstat leaks no descriptor of a segment': 'first-start stat d/journal-* 2 EIO',
   },
