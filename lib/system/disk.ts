@@ -5,6 +5,7 @@
  */
 import fs, { type BigIntStats, type Stats, type StatsFs } from 'node:fs'
 import promises from 'node:fs/promises'
+import { isMainThread } from 'node:worker_threads'
 import { callOnThread, type DiskThread, hasDiskThreads, NoThreadError } from './disk-threads.ts'
 import { probePool } from './thread-pool.ts'
 
@@ -155,7 +156,9 @@ export class DiskFile implements AsyncDisposable {
     if (fd === undefined) return
     if (this.#opener !== undefined) return this.#opener.close(fd)
     const close = (): Promise<void> => inPool('close', fd)
-    await viaFreeThread(close, async () => void close().catch(() => {}))
+    // The end of a worker thread would cancel a close that is still queued, and leak the descriptor.
+    const closeWithoutWaiting = async (): Promise<void> => (isMainThread ? close() : fs.closeSync(fd))
+    await viaFreeThread(close, async () => void closeWithoutWaiting().catch(() => {}))
   }
 
   [Symbol.asyncDispose](): Promise<void> {

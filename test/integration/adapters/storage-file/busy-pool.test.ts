@@ -73,6 +73,31 @@ describe('with a busy libuv thread pool', () => {
       assert.ok(!fs.existsSync(folder.at('a')), 'the first thread does not repeat the calls that have moved')
     })
 
+    it('close a file at once in a worker, whose end would cancel a queued close', async () => {
+      const program = `
+        const { parentPort, workerData: [library, path] } = require('node:worker_threads')
+        import(library).then(({ DiskFile }) => {
+          const fd = require('node:fs').openSync(path, 'w')
+          parentPort.on('message', () => new DiskFile(fd, undefined).close().then(() => parentPort.postMessage(fd)))
+          parentPort.postMessage(fd)
+        })`
+      const workerData = [pathToFileURL(await built('lib/system/disk.ts')).href, folder.at('file')]
+      const worker = new Worker(program, { eval: true, workerData, execArgv: [] })
+      const [fd] = await once(worker, 'message')
+      await using blocked = block()
+      worker.postMessage('close')
+      await once(worker, 'message')
+      try {
+        // A starting disk thread may already have reused the number.
+        assert.notEqual(
+          fs.statSync(`/dev/fd/${fd}`, { throwIfNoEntry: false })?.ino,
+          fs.statSync(folder.at('file')).ino,
+        )
+      } finally {
+        await Promise.all([worker.terminate(), blocked[Symbol.asyncDispose]()])
+      }
+    })
+
     it('close a file on the side that opened it, so that an exiting worker closes no other file', async () => {
       const module = pathToFileURL(await built('lib/system/disk.ts')).href
       const worker = new Worker(
