@@ -81,7 +81,7 @@ describe('handle leak detection', () => {
   it('does not warn about submitting to 1,000 job queues @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const warnings = await warningsDuring(async () => {
-      for (let i = 0; i < 1_001; i++) await ensemble.until(ensemble.coords[0].jobs(`tenant-${i}`).submit(undefined))
+      for (let i = 0; i < 1_001; i++) await ensemble.until(ensemble.coords[0].jobs(`tenant-${i}`).submit(Buffer.of(1)))
     })
     assert.deepEqual(warnings, [])
   })
