@@ -4,6 +4,7 @@
  */
 import type { Clock, Timer } from '../ports/clock.ts'
 import { BootClock } from '../runtime/time/boot-clock.ts'
+import type { QueuedTimer } from '../runtime/time/timer-queue.ts'
 import type { Scheduler } from './scheduler.ts'
 
 interface ProcessOptions {
@@ -29,9 +30,8 @@ export class VirtualProcess {
   readonly #options: ProcessOptions
   #first: Kind
   #held: { readonly kind: Kind; readonly run: () => void }[] = []
-  /** The callbacks of pending timers. The scheduler has only their ids, so it keeps no dead or cancelled callback. */
-  readonly #timers = new Map<number, () => void>()
-  #lastTimer = 0
+  /** The callbacks of pending timers, including those that have become due during a pause. */
+  readonly #timers = new Map<QueuedTimer, () => void>()
   #pausedUntil = -1
   #dead = false
   readonly #deathListeners: (() => void)[] = []
@@ -66,7 +66,7 @@ export class VirtualProcess {
     if (this.#dead) return
     this.#dead = true
     this.#held = []
-    this.#timers.clear()
+    for (const event of this.#timers.keys()) this.#cancelTimer(event)
     for (const listener of this.#deathListeners.splice(0)) listener()
   }
 
@@ -151,16 +151,19 @@ export class VirtualProcess {
   }
 
   #setTimer(delayMs: number, callback: () => void): Timer {
-    const id = ++this.#lastTimer
-    if (!this.#dead) this.#timers.set(id, callback)
+    if (this.#dead) return { cancel: () => {} }
     const fire = (): void => {
-      const pending = this.#timers.get(id)
-      this.#timers.delete(id)
+      const pending = this.#timers.get(event)
+      this.#timers.delete(event)
       pending?.()
     }
-    this.#scheduler.schedule(delayMs + timerGrainMs, () => {
-      if (this.#timers.has(id)) this.enter('timer', fire)
-    })
-    return { cancel: () => void this.#timers.delete(id) }
+    const event: QueuedTimer = this.#scheduler.schedule(delayMs + timerGrainMs, () => this.enter('timer', fire))
+    this.#timers.set(event, callback)
+    return { cancel: () => this.#cancelTimer(event) }
+  }
+
+  #cancelTimer(event: QueuedTimer): void {
+    this.#timers.delete(event)
+    this.#scheduler.cancel(event)
   }
 }

@@ -5,7 +5,7 @@
  */
 import { assert } from '../base/errors.ts'
 import { SystemClock } from '../runtime/time/system-clock.ts'
-import { TimerQueue } from '../runtime/time/timer-queue.ts'
+import { type QueuedTimer, TimerQueue } from '../runtime/time/timer-queue.ts'
 
 /** More events than this at a single virtual instant indicate an infinite loop. */
 const eventsPerInstantMax = 100_000
@@ -31,9 +31,15 @@ export class Scheduler {
    * Schedules an event in `delayMs`. With no delay, the event runs at the current instant, after the events that are
    * already due.
    */
-  schedule(delayMs: number, run: () => void): void {
-    this.#events.add(this.#now + Math.max(0, delayMs), run)
+  schedule(delayMs: number, run: () => void): QueuedTimer {
+    const event = this.#events.add(this.#now + Math.max(0, delayMs), run)
     if (delayMs <= 0) this.#wake()
+    return event
+  }
+
+  cancel(event: QueuedTimer): void {
+    event.callback = undefined
+    this.#events.remove(event)
   }
 
   afterMicrotasks(callback: () => void): void {
