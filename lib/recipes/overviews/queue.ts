@@ -5,6 +5,7 @@ import { minOf } from '../../base/arrays.ts'
 import { countIn, listChildren, statsIn } from '../common/parents.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
 import { isWaiter } from '../locks/contenders.ts'
+import { hasLongSequence, listInOrder } from '../queues/item-order.ts'
 import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from '../queues/queue-tree.ts'
 
 export interface QueueOverview {
@@ -55,7 +56,7 @@ export function queueOverview(context: RecipeContext, path: string, limit: numbe
     // A delayed item counts as waiting once its due time has passed. Such an item stays under the `delayed` node until
     // a consumer moves it into the queue, which never happens if the queue has no consumers.
     const due = dueTimes.filter((at) => at <= now).length
-    const names = (await listChildren(session, items, { limit })).filter(isItem)
+    const names = await firstItems(session, items, limit)
     const found = await statsIn(session, items, names)
     // Each taken item has an ephemeral node under `taken`, which disappears when its consumer dies.
     const claims = await statsIn(session, taken, names)
@@ -82,6 +83,14 @@ export function queueOverview(context: RecipeContext, path: string, limit: numbe
   })
 }
 
+async function firstItems(session: RecipeSession, items: string, limit: number, start?: string): Promise<string[]> {
+  const { names } = await listInOrder(async (after = start) => {
+    const page = await listChildren(session, items, { after, limit })
+    return { names: page.filter(isItem), hasMore: page.length === limit }
+  })
+  return names
+}
+
 /** The maximum number of delayed items whose due time is checked. */
 const dueMax = 100
 /** The maximum number of distinct priorities to scan for the oldest item. */
@@ -96,7 +105,8 @@ async function oldestIn(session: RecipeSession, items: string): Promise<number> 
   for (let after: string | undefined; first.length < ranksMax; ) {
     const [name] = await listChildren(session, items, { after, limit: 1 })
     if (name === undefined) break
-    first.push(name)
+    const [oldest = name] = isItem(name) && hasLongSequence(name) ? await firstItems(session, items, 1, after) : []
+    first.push(oldest)
     // Skip to the next priority: `~` sorts after all digits and letters.
     const rank = isItem(name) ? /^(?:[a-z]|\d{9}-?)-/.exec(name)?.[0] : undefined
     after = rank === undefined ? name : `${rank}~`

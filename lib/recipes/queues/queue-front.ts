@@ -8,19 +8,14 @@ import { untilAborted } from '../../system/bounded-waits.ts'
 import { type ListingOptions, listChildren } from '../common/parents.ts'
 import { Shared } from '../common/shared.ts'
 import { type Moved, moveDue } from './delayed-items.ts'
-import { compareItems, hasLongSequence, isItem, prefixOf, type QueuePaths } from './queue-tree.ts'
+import { type Listing, listInOrder } from './item-order.ts'
+import { isItem, type QueuePaths } from './queue-tree.ts'
 
 /**
  * The maximum number of times that a `take` call lists the items again after losing races to other consumers. After
  * that, it joins the wait queue.
  */
 const roundsMax = 100
-
-/** A page of unclaimed item names in queue order, and whether more items follow. */
-interface Listing {
-  readonly names: string[]
-  readonly hasMore: boolean
-}
 
 class QueueFront {
   /** The item names from the last listing that no `take` call has tried to claim yet. */
@@ -133,18 +128,7 @@ export async function listFree(
       after = page.at(-1)
     }
   }
-  const { names, hasMore } = await listAfter()
-  if (!names.some(hasLongSequence)) return { names, hasMore }
-  const last = names.at(-1) as string
-  if (!hasMore) return { names: names.sort(compareItems), hasMore }
-  // Pages are in text order, in which 9999999999 follows 10000000000. Later pages may therefore have items that
-  // precede the longest names of this page's last priority.
-  const prefix = prefixOf(last)
-  const newest = names.toSorted(compareItems).at(-1) as string
-  const later = await listAfter(last === newest ? `${last.slice(0, prefix.length + 1)}~` : last)
-  const older = later.names.filter((name) => compareItems(name, newest) < 0)
-  const first = names.filter((name) => older[0] === undefined || compareItems(name, older[0]) < 0)
-  return { names: [...first, ...older].sort(compareItems), hasMore }
+  return listInOrder(listAfter)
 }
 
 const fronts = new Shared<RecipeSession, QueueFront>((front) => front.hasNames)

@@ -1,7 +1,6 @@
 /** The node layout of a queue, and the formats of item names and ids. */
 import type { Stat } from '../common/nodes.ts'
 import { below, childPaths } from '../common/paths.ts'
-import { compareSequences } from '../locks/sequences.ts'
 
 export type QueuePaths = Readonly<Record<'items' | 'taken' | 'line' | 'delayed', string>>
 
@@ -34,18 +33,6 @@ const putName = /^(?:i|\d{9})--?\d{10,}$/
 
 /** Whether a child of `items` or `taken` is a queue item. Any other child belongs to the application. */
 export const isItem = (name: string): boolean => putName.test(name) || dueName.test(name)
-
-/** Returns an item's name without its sequence number. */
-export const prefixOf = (name: string): string => name.slice(0, name.lastIndexOf('-') + 1)
-
-/** Whether an item's sequence number has outgrown its padding of ten digits, so that it does not sort as text. */
-export const hasLongSequence = (name: string): boolean => name.at(-11) !== '-'
-
-/** Compares two item names by delivery order. */
-export function compareItems(left: string, right: string): number {
-  if (prefixOf(left) === prefixOf(right)) return compareSequences(left, right)
-  return left < right ? -1 : 1
-}
 
 /**
  * A delayed item: its id, its due time in milliseconds since the Unix epoch, and the priority prefix (`rank`) that it

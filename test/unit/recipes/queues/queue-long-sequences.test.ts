@@ -1,5 +1,7 @@
 /** Members list names in text order, which is not the order of sequence numbers of different lengths. */
 import assert from 'node:assert/strict'
+import { contextOf } from '../../../../lib/recipes/common/target.ts'
+import { queueOverview } from '../../../../lib/recipes/overviews/queue.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 
 describe('a queue whose counter gains a digit', () => {
@@ -22,5 +24,25 @@ describe('a queue whose counter gains a digit', () => {
         assert.equal(item.value, value)
         await item.done()
       }
+    })
+
+  for (const limit of [2, 20])
+    it(`shows operators its oldest items, with a limit of ${limit}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+      const [coord] = ensemble.coords
+      const queue = coord.queue('/q')
+      await coord.create('/q/items', undefined, { parents: true })
+      await coord.decide('/q/items', { of: 'sequence', counter: 1e10 - 3 })
+      const ids: string[] = []
+      for (let value = 0; value < 6; value++) {
+        ids.push(await queue.put(value))
+        await ensemble.advance(1000)
+      }
+      const { items, oldestAt } = await queueOverview(contextOf(coord), '/q', limit)
+      assert.deepEqual(
+        items.map(({ id }) => id),
+        ids.slice(0, limit),
+      )
+      assert.equal(oldestAt, items[0]?.at)
     })
 })
