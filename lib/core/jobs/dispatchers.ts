@@ -15,7 +15,7 @@ import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
 import { ChangesByQueue } from './changes-by-queue.ts'
-import { JobDispatcher } from './dispatcher.ts'
+import { type IndexSize, JobDispatcher } from './dispatcher.ts'
 import type { GroupPin } from './group-order.ts'
 import { mayDecideAtLevel4 } from './level-4.ts'
 import { type AclHolder, QueueNodes } from './queue-nodes.ts'
@@ -42,6 +42,8 @@ function folderIn(request: TreeRequest): string | undefined {
 const isPin = (value: unknown): value is GroupPin =>
   Array.isArray(value) && typeof value[0] === 'string' && typeof value[1] === 'number'
 
+const noIndex: IndexSize = { jobs: 0, steps: 0 }
+
 export class JobDispatchers implements Decider<'jobs'> {
   readonly #dispatchers = new PathIndex<JobDispatcher>()
   /** For each queue, the time at which its dispatcher must run even if the queue does not change. */
@@ -52,20 +54,21 @@ export class JobDispatchers implements Decider<'jobs'> {
    */
   readonly #delayEnds = new DeadlineQueue()
   /** The sum of the dispatchers' index sizes, and each one's part of it. Undefined until it is first needed. */
-  #indexSize: number | undefined
-  readonly #counted = new WeakMap<JobDispatcher, number>()
+  #indexSize: IndexSize | undefined
+  readonly #counted = new WeakMap<JobDispatcher, IndexSize>()
 
-  /** The memory of all dispatchers, in units of one due job. */
-  get indexSize(): number {
+  get indexSize(): Readonly<IndexSize> {
     if (this.#indexSize !== undefined) return this.#indexSize
-    this.#indexSize = 0
+    this.#indexSize = { ...noIndex }
     for (const dispatcher of this.#dispatchers.values()) this.#count(dispatcher, dispatcher.indexSize)
     return this.#indexSize
   }
 
-  #count(dispatcher: JobDispatcher, size: number): void {
+  #count(dispatcher: JobDispatcher, size: IndexSize): void {
     if (this.#indexSize === undefined) return
-    this.#indexSize += size - (this.#counted.get(dispatcher) ?? 0)
+    const counted = this.#counted.get(dispatcher) ?? noIndex
+    this.#indexSize.jobs += size.jobs - counted.jobs
+    this.#indexSize.steps += size.steps - counted.steps
     this.#counted.set(dispatcher, size)
   }
 
@@ -164,7 +167,7 @@ export class JobDispatchers implements Decider<'jobs'> {
     for (const dispatcher of concerned) {
       if (tree.find(dispatcher.root) === undefined) {
         this.#dispatchers.delete(dispatcher.root)
-        this.#count(dispatcher, 0)
+        this.#count(dispatcher, noIndex)
         this.#due.cancel(dispatcher.root)
         this.#delayEnds.cancel(dispatcher.root)
         continue

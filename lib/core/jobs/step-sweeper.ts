@@ -45,6 +45,11 @@ export class StepSweeper {
     this.#owners = [`${root}/items`, `${root}/failed`]
   }
 
+  /** The number of entries in the indexes of histories and links. */
+  get indexSize(): number {
+    return this.#histories.size + this.#links.size
+  }
+
   get hasGarbage(): boolean {
     return this.#garbage.size > 0
   }

@@ -6,11 +6,18 @@ import type { StateSize } from '../zab/budgets.ts'
 import type { ReplicatedState } from './apply.ts'
 
 export function estimateSize({ tree, deciders }: ReplicatedState): StateSize {
-  const { nodeCount, packedCount, indexedCount, extrasCount, pathBytes, dataBytes } = tree
+  const { nodeCount, packedCount, indexedCount, extrasCount, pathBytes, dataBytes, parents } = tree
   const { keyCount } = deciders.limit
+  const { jobs, steps } = deciders.jobs.indexSize
   const objects = nodeCount - packedCount
-  const indexes = (140 + pathBytes / nodeCount) * (indexedCount + extrasCount) + 200 * deciders.jobs.indexSize
+  const indexes = (140 + pathBytes / nodeCount) * (indexedCount + extrasCount) + 200 * jobs
   const heap = Math.ceil(500 * (objects + keyCount) + indexes)
+  // `memory` has a flat allowance per object instead. Raising it would reject data that fits a user's `memoryBudget`.
+  const nesting = 200 * (parents.withData + steps) + 40 * parents.firstChildren
   const bytes = pathBytes + dataBytes
-  return { heap, memory: heap + 64 * packedCount + 200 * objects + bytes, disk: bytes + 48 * (nodeCount + keyCount) }
+  return {
+    heap: heap + nesting,
+    memory: heap + 64 * packedCount + 200 * objects + bytes,
+    disk: bytes + 48 * (nodeCount + keyCount),
+  }
 }

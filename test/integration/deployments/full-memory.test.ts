@@ -9,6 +9,8 @@ import { TempFolder } from '../../support/temp-folder.ts'
 import type { Commands } from '../processes/backlog-member.ts'
 
 const MiB = 2 ** 20
+// In a real container, Node.js chooses a small young generation itself.
+const containerEnv = { ...process.env, NODE_OPTIONS: '--max-semi-space-size=1' }
 
 async function start(heapMiB: number, options: object, directory: string, env = process.env): Promise<ChildProcess> {
   const program = await built('test/integration/processes/backlog-member.ts')
@@ -61,11 +63,17 @@ describe('members with a small heap', () => {
     using folder = new TempFolder()
     await using children = new Children()
     const limit = 192 * MiB
-    // In a real container, Node.js chooses a small young generation itself.
-    const env = { ...process.env, MEMORY_LIMIT: `${limit}`, NODE_OPTIONS: '--max-semi-space-size=1' }
+    const env = { ...containerEnv, MEMORY_LIMIT: `${limit}` }
     const child = children.add(await start(96, {}, folder.at('store'), env))
     const [count, peak] = [await run(child, 'fillWithWorkflows'), await run(child, 'peakBytes')]
     assert.ok(count > 10_000 && peak < limit, `${count} workflows, ${peak} resident bytes`)
+  })
+
+  it('reject sleeping workflows by default before the heap is exhausted', async () => {
+    using folder = new TempFolder()
+    await using children = new Children()
+    const count = await run(children.add(await start(80, {}, folder.at('store'), containerEnv)), 'fillWithWorkflows')
+    assert.ok(count > 25_000, `${count} workflows`)
   })
 
   it('delete more znodes at once than their changes would fit in the heap', async () => {

@@ -43,7 +43,7 @@ function outcomeOf(read: (restoration: TreeRestoration) => void): string {
     const restoration = new TreeRestoration()
     read(restoration)
     const state = new ReplicatedState(restoration.finish())
-    return `${digestOfState(state)} ${state.tree.nodeCount} ${state.tree.dataBytes} ${JSON.stringify(state.tree.quotasOf('/a/b').at(-1)?.usage)}`
+    return `${digestOfState(state)} ${state.tree.nodeCount} ${state.tree.dataBytes} ${JSON.stringify(state.tree.parents)} ${JSON.stringify(state.tree.quotasOf('/a/b').at(-1)?.usage)}`
   } catch (error) {
     return (error as CoordError).code
   }

@@ -37,6 +37,8 @@ const bytesIn = (tree: DataTree): number => [...walk(tree, '/')].reduce((sum, { 
 function assertCounted(tree: DataTree): void {
   for (const [path, usage] of counted(tree)) assert.deepEqual(tree.quotasOf(path).at(-1)?.usage, usage, path)
   assert.equal(tree.dataBytes, bytesIn(tree))
+  const parents = [...walk(tree, '/')].filter(({ node }) => node.numChildren > 0 && node.data !== undefined)
+  assert.equal(tree.parents.withData, parents.length)
 }
 
 const isQuotaNode = (path: string): boolean => path.startsWith('/zookeeper/quota/')
