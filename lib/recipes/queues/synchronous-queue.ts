@@ -15,10 +15,9 @@ import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waitin
 import { ownBytes } from '../../base/bytes.ts'
 import { CoordError, ignoring, throwAfterEffect } from '../../base/errors.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
-import { untilAborted } from '../../system/bounded-waits.ts'
 import { isOutage } from '../common/failures.ts'
 import { deleteOwn, readNode } from '../common/nodes.ts'
-import { listChildren } from '../common/parents.ts'
+import { type ListingOptions, listChildren } from '../common/parents.ts'
 import { absolutePath, below, nameOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
@@ -160,7 +159,7 @@ export class SynchronousQueue<V> {
   }
 
   async #takeFirst(waiter: WaiterNode, watch: () => void, signals: Signals): Promise<Taken<V> | 'lost' | undefined> {
-    for (const name of await untilAborted(this.#list(waiter.session, watch), signals.wait)) {
+    for (const name of await this.#list(waiter.session, { watch, signal: signals.wait })) {
       const taken = await this.#takeOffer(waiter.session, name, waiter, signals)
       if (taken !== undefined && taken !== 'lost' && 'error' in taken) void waiter.leave()
       if (taken !== undefined) return taken
@@ -169,8 +168,8 @@ export class SynchronousQueue<V> {
   }
 
   /** Lists the node names of the values that producers are offering, oldest first. */
-  async #list(session: RecipeSession, watch?: () => void): Promise<string[]> {
-    return inSequence(await listChildren(session, this.#offers, { watch }))
+  async #list(session: RecipeSession, options?: ListingOptions): Promise<string[]> {
+    return inSequence(await listChildren(session, this.#offers, options))
   }
 
   /** Takes one offered value. Returns undefined if another consumer got it first or its producer withdrew it. */
