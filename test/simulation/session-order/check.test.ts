@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { violationsOf } from './check.ts'
 import type { CallRecord, ClientRecord, RecordOf, ResultRecord, Run } from './records.ts'
 import { laterWriteRule } from './rules/calls.ts'
+import { lateReadOrWatchRule } from './rules/watches.ts'
 import { runVirtual } from './virtual-run.ts'
 
 /** A copy of a run, with means to corrupt the log of one client that ran to the end. */
@@ -104,6 +105,12 @@ const corruptions: Readonly<Record<string, (copy: Copy) => unknown>> = {
   'one-shot watch never fires': (copy) => copy.drop(copy.one('oneShot')),
   'one-shot watch fires twice': (copy) => copy.insertAfter(copy.one('oneShot')),
   'one-shot watch skips the first change': (copy) => Object.assign(copy.one('oneShot'), { zxid: copy.one('end').zxid }),
+  [lateReadOrWatchRule]: (copy) => {
+    for (const event of copy.all('oneShot').filter(({ change }) => change === 'created')) {
+      const last = copy.streamed.findLast(({ change, path }) => change === 'created' && path === event.path)
+      Object.assign(event, { zxid: last?.zxid ?? event.zxid })
+    }
+  },
   'one-shot watch fires for a change that its read saw': (copy) =>
     Object.assign(copy.one('oneShot'), { zxid: copy.all('event')[0]?.zxid }),
   'stream: event is lost': (copy) => copy.drop(copy.one('stream', (record) => !ofAll(record))),

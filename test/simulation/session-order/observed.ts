@@ -15,6 +15,8 @@ export interface Call extends CallRecord, Line {
   seen?: number
   /** The states that a read may have returned. rules/calls.ts sets them. */
   candidates?: Span[]
+  /** The spans that have the same result, but follow the session's next write. */
+  lateCandidates?: Span[]
 }
 
 export interface Observed {

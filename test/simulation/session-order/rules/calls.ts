@@ -57,6 +57,7 @@ export function checkReads(
       seen = Math.max(written, seen, first.from)
       call.seen = seen
       call.candidates = [first, ...later.filter(({ from }) => from < limit)]
+      if (call.hasWatch === true) call.lateCandidates = later.filter(({ from }) => from >= limit)
     }
   }
 }

@@ -1,7 +1,11 @@
 /** The rules for watches and streams. Run `checkReads` first, which determines what each reply has shown. */
 import { type History, lastIndexWhere, type PositionedChange, type Report } from '../history.ts'
-import type { Call, Observed } from '../observed.ts'
+import type { Call, Observed, Span } from '../observed.ts'
 import type { Change, StreamName, WatchName } from '../records.ts'
+import { laterWriteRule } from './calls.ts'
+
+/** The reply for a missing node does not show when it was read, so the records cannot tell these two faults apart. */
+export const lateReadOrWatchRule = `${laterWriteRule}, or its watch skips the first change`
 
 /** The positions whose events may be lost, because the session was lost or a watch has reported a gap at this line. */
 interface Interruption {
@@ -113,10 +117,14 @@ function checkOneShot(call: Call, progress: Progress, history: History, report: 
     return
   }
   const position = history.positionOf(event.zxid)
+  const endsWithEvent = ({ next }: Span) => next?.from === history.exactly(event.zxid) && next?.change === event.change
   if (event.line < result.line) report('one-shot watch fires before its read settles', call)
   else if (position <= (candidates[0]?.from ?? 0)) report('one-shot watch fires for a change that its read saw', call)
-  else if (!changes.some((next) => next?.from === history.exactly(event.zxid) && next?.change === event.change))
-    report('one-shot watch skips the first change', call)
+  else if (!candidates.some(endsWithEvent))
+    report(
+      call.lateCandidates?.some(endsWithEvent) ? lateReadOrWatchRule : 'one-shot watch skips the first change',
+      call,
+    )
   else if (event.line > (progress.lineOf(position) ?? event.line))
     report('event follows a reply that reflects it', call)
 }
