@@ -1,6 +1,6 @@
 /** Leaves a rejection unhandled, inside a job or without any: `uncaught.js job|plain none|removed|reporter`. */
 import process from 'node:process'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 
 const [place, handler] = process.argv.slice(2)
 const report = (): void =>
@@ -12,6 +12,8 @@ async function work(): Promise<void> {
   for (const round of [1, 2]) {
     void Promise.reject(new Error('the metrics server is down'))
     await sleep(20)
+    // After a stall, Bun runs a due timer before it reports the rejection.
+    await nextTurn()
     console.log('survived', round)
   }
 }
