@@ -7,7 +7,6 @@ import type { Member } from '../../../lib/runtime/member.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { smallBuffers } from './small-buffers.ts'
 
-const count = 3500
 const dayMs = 86_400_000
 const value = 'x'.repeat(100)
 
@@ -54,6 +53,8 @@ describe('the estimated heap is close to the real one', function () {
       const options = { size: 1, valueEncoding: 'json' } as const
       await using ensemble = await TestEnsemble.create<1, unknown>(options, { limits: smallBuffers })
       const addOne = await kind(ensemble.coords[0] as Coord)
+      // The entries must outweigh the compiled code of earlier tests, which V8 may free in the meantime.
+      const count = name.includes('workflow') ? 7000 : 28_000
       let next = 0
       const addMany = async () => {
         for (const end = next + count; next < end; )
