@@ -1,6 +1,6 @@
 /** The rules for watches and streams. Run `checkReads` first, which determines what each reply has shown. */
-import { type History, lastIndexWhere, type PositionedChange, type Report } from '../history.ts'
-import type { Call, Observed, Span } from '../observed.ts'
+import { type History, lastIndexWhere, type PositionedChange, type Report, type Span } from '../history.ts'
+import type { Call, Observed } from '../observed.ts'
 import type { Change, StreamName, WatchName } from '../records.ts'
 import { laterWriteRule } from './calls.ts'
 
