@@ -43,8 +43,7 @@ const kinds: Record<string, Kind> = {
   'a workflow that waits for a child': workflow((run, coord) => run.child('ship', coord.jobs('parcels'), value)),
 }
 
-describe('the estimated heap is close to the real one', function () {
-  this.timeout(600_000)
+describe('the estimated heap is close to the real one', () => {
   before(() => setWarningHandler(() => {}))
   after(() => setWarningHandler(undefined))
 
