@@ -38,7 +38,8 @@ describe('the event dispatcher', () => {
       for (const item of later) dispatcher.push(item)
     })
     for (const item of items) dispatcher.push(item)
-    await new Promise((resolve) => setImmediate(resolve))
+    // On a busy machine, the budget spreads the items over several turns.
+    while (seen.length < items.length + later.length) await new Promise((resolve) => setImmediate(resolve))
     return seen
   }
 
