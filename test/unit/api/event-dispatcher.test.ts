@@ -4,6 +4,7 @@ import { holdMsMax, itemsAtOnce, TurnBudget } from '../../../lib/api/events/turn
 import { zxidZero } from '../../../lib/base/zxid.ts'
 import type { SessionItem } from '../../../lib/ports/session-link.ts'
 import { SystemClock } from '../../../lib/runtime/time/system-clock.ts'
+import { until } from '../../support/until.ts'
 import { ManualClock } from '../runtime/manual-clock.ts'
 
 const reply = (id: number): SessionItem => ({ kind: 'reply', id, result: { type: 'done' }, zxid: zxidZero })
@@ -39,7 +40,7 @@ describe('the event dispatcher', () => {
     })
     for (const item of items) dispatcher.push(item)
     // On a busy machine, the budget spreads the items over several turns.
-    while (seen.length < items.length + later.length) await new Promise((resolve) => setImmediate(resolve))
+    await until('every item is delivered', () => seen.length >= items.length + later.length)
     return seen
   }
 
