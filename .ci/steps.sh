@@ -24,10 +24,10 @@ steps_of() {
       first npx tsx scripts/check-commits.ts
       first npm test
       # The full run covers everything that these steps skip.
-      simulated npm run test:slow -- --jobs 1 --skip archive-unreliable-store
+      simulated npm run test:slow -- --jobs 1 --skip ensembles/archive
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
-        --skip deleted-at-random
+        --skip deleted-at-random --skip slow-links
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run compare -- --sample
       simulated npm run world -- --start 1 --seeds 3
