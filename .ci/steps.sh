@@ -74,7 +74,8 @@ steps_of() {
       ;;
     long)
       needs prometheus
-      simulated npm run test:simulation -- --jobs 1 long/
+      simulated npm run test:simulation -- --jobs 1 long/ --skip long/file-storage --skip long/crash-boundaries
+      simulated npm run test:simulation -- --jobs 1 long/file-storage long/crash-boundaries
       simulated npm run test:simulation -- --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling
       simulated npm run test:simulation -- simulation/limits/
       ;;

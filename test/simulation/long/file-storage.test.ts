@@ -8,10 +8,14 @@ describe('FileStorage with a fault injected at every file operation', () => {
     await crashAtEach(1, 5)
   })
 
-  it('LG16: survives a second crash at every step of recovery', async () => {
-    const runs = await crashTwice(1, 1)
-    assert.ok(runs > 3_000, `${runs} runs`)
-  })
+  // A single test would exceed the time limit on a busy machine.
+  const parts = 5
+  for (let part = 0; part < parts; part += 1) {
+    it(`LG16: survives a second crash at every step of recovery (part ${part + 1} of ${parts})`, async () => {
+      const runs = await crashTwice(parts, 1, part)
+      assert.ok(runs > 3_000 / parts, `${runs} runs`)
+    })
+  }
 
   it('survives an I/O error', async () => {
     await failAtEach(1, true)

@@ -133,10 +133,10 @@ export async function crashAtEach(every: number, ways: number): Promise<number> 
 }
 
 /** Crashes at every n-th operation, and again at every m-th operation of the recovery. Returns the number of runs. */
-export async function crashTwice(every: number, everyNext: number): Promise<number> {
+export async function crashTwice(every: number, everyNext: number, firstIndex = 0): Promise<number> {
   const operations = await countOperations()
   let runs = 0
-  for (let index = 0; index < operations; index += every) {
+  for (let index = firstIndex; index < operations; index += every) {
     const { disk, run } = await crashedAt(index, someSurvives(index))
     runs += await expectSoundAfterTwo(disk, run.allowed, run.at, someSurvives, everyNext)
   }
