@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.7.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.7.0.txt')).digest('hex')
-    assert.equal(digest, '4ea3d3aa202ae6536f08fb5c5984cdc4494cd3a74c848fe2c9714f7f26680f81')
+  it('uses a release 0.8.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.8.0.txt')).digest('hex')
+    assert.equal(digest, 'bea9ef26835920e2ce0f7d69c5511ae3217fe8c00ea99d291e175b99ca41365d')
   })
 })

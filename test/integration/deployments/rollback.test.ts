@@ -15,8 +15,8 @@ import { runCli } from '../adapters/run-cli.ts'
 import { addressAt, leaderOf, until, World } from '../sockets/fixture.ts'
 
 const current: Release = { FileStorage, joinEnsemble }
-/** The last release with a lower feature level. */
-const lowerRelease = '0.6.0'
+/** The oldest release that `compatibleWith` can name. */
+const oldestRelease = '0.6.0'
 
 const holding = (compatibleWith: string): Release => ({
   FileStorage,
@@ -94,7 +94,7 @@ class Members implements AsyncDisposable {
   }
 }
 
-for (const version of new Set([lowerRelease, lastRelease])) {
+for (const version of [oldestRelease, lastRelease]) {
   const previous = await released(version)
   const held = holding(version)
 
@@ -104,7 +104,9 @@ for (const version of new Set([lowerRelease, lastRelease])) {
       await members.restart(previous, 0, 1, 2)
       for (const index of [0, 1, 2]) await members.restart(held, index)
       await members.checkpoint()
-      const line = version === lowerRelease ? /^feature level 8 of 9, held back by m., m., m. \(compatibleWith/ : /^$/
+      const line = new RegExp(
+        `^feature level ${version === oldestRelease ? 8 : 9} of 10, held back by m., m., m. \\(compatibleWith`,
+      )
       assert.match((await members.levelLine()) ?? '', line)
       for (const index of [0, 1, 2]) await members.restart(previous, index)
       await members.assertComplete()
@@ -159,7 +161,7 @@ for (const version of new Set([lowerRelease, lastRelease])) {
 
 describe('an upgrade of the voters', () => {
   it('lets an observer of the previous release restart, and names it in the status', async () => {
-    const previous = await released(lowerRelease)
+    const previous = await released(lastRelease)
     await using members = new Members(await freePorts(4), 3)
     await members.restart(previous, 0, 1, 2, 3)
     for (const index of [0, 1]) await members.restart(current, index)
@@ -167,13 +169,13 @@ describe('an upgrade of the voters', () => {
     await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
     assert.match(
       (await members.levelLine()) ?? '',
-      /^feature level 8 of 9, held back by m2, m3 \(an earlier release\)$/,
+      /^feature level 9 of 10, held back by m2, m3 \(an earlier release\)$/,
     )
     await members.restart(current, 2)
-    assert.equal(await members.levelLine(), 'feature level 8 of 9, held back by m3 (an earlier release)')
+    assert.equal(await members.levelLine(), 'feature level 9 of 10, held back by m3 (an earlier release)')
     await members.coords[3]?.close()
     await sleep(1000)
-    assert.equal(await members.levelLine(), 'feature level 8 of 9, held back by m3 (not connected)')
+    assert.equal(await members.levelLine(), 'feature level 9 of 10, held back by m3 (not connected)')
     await members.restart(previous, 3)
     await members.assertComplete()
   })
