@@ -2,8 +2,9 @@
  * Lets a job or task wait when a budget rejects what it adds to a queue (api/reserve.ts), because a rejection would
  * repeat the run from its start. A write that the members accept is unaffected.
  *
- * The run gives up when nothing has left the target queue for five minutes, or when its worker closes. It uses the
- * reserve in two cases:
+ * The run gives up when nothing has left the target queue for five minutes, or when its worker closes. If the rejection
+ * is unlikely to repeat any work, it also gives up when other producers have taken all the room for that long.
+ * It uses the reserve in two cases:
  *
  * - The target is short, so draining it would free no room.
  * - The target is the run's own queue or feeds it, and so may need the run's slot to drain. The run then uses the
@@ -81,6 +82,8 @@ class Feed {
   readonly #folder: string
   readonly #turns = new Limiter(1)
   #bytes = 0
+  /** The items that were added, may have been added, or are waiting. */
+  #items = 0
   #waiting = 0
   #rejection: unknown
   #firstWaitAt: number | undefined
@@ -92,6 +95,7 @@ class Feed {
 
   async add<T>(item: Item<T>): Promise<T> {
     this.#bytes += item.bytes
+    this.#items += 1
     try {
       if (this.#waiting === 0) return await item.write(item.signal)
     } catch (error) {
@@ -106,6 +110,7 @@ class Feed {
         return this.#waitForRoom(item, isFirst)
       }, item.signal)
     } catch (error) {
+      this.#items -= 1
       throw hasTurn ? error : this.#rejection
     } finally {
       this.#waiting -= 1
@@ -129,7 +134,10 @@ class Feed {
       const isShort = (stat?.numChildren ?? 0) * bytes < shortQueueBytes
       if (isShort || (needsSlot && !(await isReserveLow(context, folder)))) {
         const forced = await this.#try(withReserve(retry))
-        if (forced !== undefined) return forced.value
+        if (forced !== undefined) {
+          queues.endPlateau(folder)
+          return forced.value
+        }
       }
       if (isStuck || context.clock.now() - this.#firstWaitAt >= warnAfterMs)
         warnOfFullQueue(context, run.queuePath, target, this.#rejection)
@@ -146,11 +154,19 @@ class Feed {
   #assess(queues: FullQueues, stat: Stat | undefined): { readonly needsSlot: boolean; readonly isStuck: boolean } {
     const [own, target] = [this.#run.queuePath, parentOf(this.#folder)]
     const stillMs = queues.measureStandstill(this.#folder, stat)
-    if (!queues.closesCycle(own, target)) return { needsSlot: false, isStuck: stillMs >= patienceMs.otherQueue }
+    const isCrowdedOut = !this.#wouldRepeatWork() && queues.measurePlateau(this.#folder, stat) >= patienceMs.otherQueue
+    if (!queues.closesCycle(own, target))
+      return { needsSlot: false, isStuck: isCrowdedOut || stillMs >= patienceMs.otherQueue }
     const isStill = stillMs >= patienceMs.ownQueue
     const needsSlot = isStill || this.#bytes <= backlog.bytes
     // Another queue of the cycle has its own slots, so it may still drain.
-    return { needsSlot, isStuck: target === own ? needsSlot : isStill }
+    return { needsSlot, isStuck: isCrowdedOut || (target === own ? needsSlot : isStill) }
+  }
+
+  /** Whether the run has added an item to any queue, or its handler is known not to catch a rejection. */
+  #wouldRepeatWork(): boolean {
+    const feeds = Array.from(feedsOf.get(this.#run)?.values() ?? [])
+    return feeds.some((feed) => feed.#items > feed.#waiting) || this.#run.workerHistory?.hasFailedOnBudget !== false
   }
 
   /** Resolves with undefined if the retry has added nothing, and a later retry may succeed. */
@@ -179,6 +195,7 @@ const fullQueuesOf = new WeakMap<object, FullQueues>()
 class FullQueues {
   readonly #clock: RecipeContext['clock']
   readonly #lastMoves = new Map<string, { readonly state: string; readonly at: number }>()
+  readonly #shortest = new Map<string, { readonly length: number; readonly at: number }>()
   readonly #targets = new Map<string, Set<string>>()
   #expiry: { cancel(): void } | undefined
 
@@ -196,6 +213,19 @@ class FullQueues {
 
   noteRoom(folder: string): void {
     this.#lastMoves.delete(folder)
+    this.endPlateau(folder)
+  }
+
+  endPlateau(folder: string): void {
+    this.#shortest.delete(folder)
+  }
+
+  /** Returns for how long the folder has not shrunk. Other producers may take the room of every item that leaves. */
+  measurePlateau(folder: string, stat: Stat | undefined): number {
+    const [length, shortest] = [stat?.numChildren ?? 0, this.#shortest.get(folder)]
+    if (shortest !== undefined && shortest.length <= length) return this.#clock.now() - shortest.at
+    this.#shortest.set(folder, { length, at: this.#clock.now() })
+    return 0
   }
 
   /** Notes that `queue` feeds `target`, and returns whether `target` is `queue` or feeds it in turn. */
