@@ -1,6 +1,6 @@
 /** Instances and group members across a loss of quorum that outlasts their sessions. */
 import assert from 'node:assert/strict'
-import { type Client, setWarningHandler } from '../../../lib/index.ts'
+import { type Client, CREATOR_ALL_ACL, READ_ACL, setWarningHandler } from '../../../lib/index.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { codeOf } from '../../support/outcomes.ts'
 import { overFrames } from '../modes/over-frames.ts'
@@ -12,6 +12,52 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
   describe(`a provider whose session is lost in an outage (${mode}) @slow`, () => {
     before(() => setWarningHandler(() => {}))
     after(() => setWarningHandler(undefined))
+
+    async function startWithToken(isValid: (token: string) => boolean) {
+      const authenticate = (bytes: Uint8Array) => (isValid(Buffer.from(bytes).toString()) ? ['shop'] : [])
+      const options = {
+        size: 3,
+        durable: true,
+        networkDelayMs: 1,
+        authSchemes: [{ scheme: 'token', authenticate }],
+      } as const
+      const ensemble = await TestEnsemble.create(options, { sessionFactoryFor })
+      await ensemble.until(ensemble.coords[0].addAuth('token', 'first'))
+      return ensemble
+    }
+
+    it('moves a protected membership with the token that it has renewed in the outage', async () => {
+      let valid = 'first'
+      await using ensemble = await startWithToken((token) => token === valid)
+      const [a, b, c] = ensemble.coords
+      await ensemble.until(a.create('/shards', undefined, { acl: [...CREATOR_ALL_ACL, ...READ_ACL] }))
+      await ensemble.until(a.group('/shards').join())
+      const view = await ensemble.until(b.group('/shards').watch())
+      let departures = 0
+      view.on('left', () => (departures += 1))
+      ensemble.partition([a], [b], [c])
+      await ensemble.advance(25_000)
+      valid = 'second'
+      const renewed = a.addAuth('token', valid)
+      ensemble.heal()
+      await ensemble.until(renewed)
+      await ensemble.advance(15_000)
+      assert.deepEqual([departures, view.members.length], [0, 1])
+    })
+
+    it('recreates its node although it renews a token behind that call', async () => {
+      await using ensemble = await startWithToken(() => true)
+      const [a, b, c] = ensemble.coords
+      const announce = () => a.create('/up', undefined, { mode: 'ephemeral' })
+      await ensemble.until(Promise.all([a.services.register('orders', instance), announce()]))
+      ensemble.partition([a], [b], [c])
+      await ensemble.advance(25_000)
+      const calls = Promise.all([announce(), a.addAuth('token', 'second')])
+      ensemble.heal()
+      await ensemble.until(calls)
+      await ensemble.advance(15_000)
+      assert.notEqual(await b.exists('/up'), undefined)
+    })
 
     async function start(readOnly = false) {
       const options = { size: 3, voters: 3, durable: true, readOnly, networkDelayMs: { min: 1, max: 3 } } as const
