@@ -17,8 +17,6 @@ export interface Working extends AsyncDisposable {
   readonly isWorking: boolean
   /** Stops accepting work. Resolves when the callbacks have settled and their resources are released. */
   finishWork(time: DrainSignals): Promise<void>
-  /** Releases the locks that have no running callback, and were not acquired by a run that is still running. */
-  releaseIdleLocks?(): Promise<unknown>
 }
 
 export class GracefulDrain {
@@ -53,27 +51,21 @@ export class GracefulDrain {
     }
   }
 
-  releaseIdleLocks(): Promise<unknown> {
-    return Promise.all(Array.from(this.#handles, async (handle) => (handle as Partial<Working>).releaseIdleLocks?.()))
-  }
-
   /**
    * Calls the `close` of this drain's client or session on behalf of the application. If the call must resolve early
    * (own-close.ts), `beforeExit` is the last step before that.
    */
   closeOwner(close: () => Promise<void>, beforeExit?: () => Promise<void>): Promise<void> {
     const shutdown = this.#shutdown
-    return closeFromAnywhere(this, shutdown.clock, close, async (run, closed, mayExit) => {
+    return closeFromAnywhere(this, shutdown.clock, close, async (run, closed) => {
       if (!shutdown.isDrainScheduled) return sleep(shutdown.clock, ownRunWaitMs, closed)
       await shutdown.after('finish')
       if (run.hasReturned) return
       const excused = excuseRuns(this)
       await shutdown.after('stop')
       if (run.hasReturned) return
-      // Only a run's locks can be traced to it. Any lock may belong to another callback, such as that of `withLock`.
-      const hasOnlyRuns = [...this.runningWork()].every((work) => 'hasReturned' in work || work === run.term)
       const waitMs = Math.min(shutdown.msUntil('return') / 3, handBackMsMax)
-      await atMost(shutdown.clock, waitMs, Promise.all([excused, mayExit() && hasOnlyRuns && this.releaseIdleLocks()]))
+      await atMost(shutdown.clock, waitMs, excused)
       if (!run.hasReturned) await beforeExit?.()
     })
   }

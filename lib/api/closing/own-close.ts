@@ -23,24 +23,7 @@ export interface HasRunningWork {
 }
 
 /** Resolves when `run` must be resumed. `closed` aborts when closing is complete. Never rejects. */
-export type Resumption = (run: ScopedRun, closed: AbortSignal, mayExit: () => boolean) => Promise<void>
-
-// oxlint-disable unicorn/no-thenable -- the class is a promise
-
-/** No exit can follow a promise whose fulfilment has no handler, as in `void close()` or `close().catch(log)`. */
-class ClosePromise<T = void> extends Promise<T> {
-  /** Shared with the derived promises. */
-  chain = { isObserved: false }
-
-  // biome-ignore lint/suspicious/noThenProperty: this is a promise
-  override then<A = T, B = never>(
-    onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
-    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<A | B> {
-    this.chain.isObserved ||= typeof onFulfilled === 'function'
-    return Object.assign(super.then(onFulfilled, onRejected), { chain: this.chain })
-  }
-}
+export type Resumption = (run: ScopedRun, closed: AbortSignal) => Promise<void>
 
 /** For each run that has closed its own handle, resolves with the time at which it stopped waiting. */
 const closers = new WeakMap<object, Promise<number>>()
@@ -68,11 +51,10 @@ export function closeFromAnywhere(
   const complete = new AbortController()
   // The handles that are closed in turn must not take the run for their caller.
   const closed = inScope({ isActive: false }, close).finally(() => abortNow(complete))
-  const early = untilResumption(run, complete.signal, () => result.chain.isObserved).then(() =>
+  const early = untilResumption(run, complete.signal).then(() =>
     run.hasReturned || complete.signal.aborted ? closed : undefined,
   )
-  const result: ClosePromise = new ClosePromise((resolve) => resolve(Promise.race([closed, early]).finally(resume)))
-  return result
+  return Promise.race([closed, early]).finally(resume)
 }
 
 /** Records that an exit of this process is no failure of the handle's jobs and tasks. */

@@ -81,40 +81,33 @@ describe('an exit after a close() that has resolved early @slow', () => {
       })
   }
 
-  for (const hasCallback of [false, true])
-    test(`leaves ${hasCallback ? 'every lock while another callback runs' : "only the run's own lock"}`, async (ensemble) => {
+  const forms: Record<string, (coord: Coord) => unknown> = {
+    'await close()': (coord) => coord.close(),
+    'await leave()': (coord) => coord.leave(),
+    'void close()': (coord) => void coord.close(),
+    'close().catch()': (coord) => void coord.close().catch(assert.ifError),
+    'close().finally()': (coord) => void coord.close().finally(() => {}),
+  }
+  for (const [form, close] of Object.entries(forms))
+    test(`need not follow ${form}, so every lock stays until the run has returned`, async (ensemble) => {
       const [coord, other] = ensemble.coords
       const session = await ensemble.until(coord.openSession())
-      await ensemble.until(Promise.all([coord.lock('/a'), coord.namespace('/b').lock('/c'), lock(session, '/d')]))
-      if (hasCallback) void coord.withLock('/callback', never)
-      await ensemble.until(
-        coord.jobs('mails').work(async () => {
-          await coord.lock('/own')
-          await coord.close()
-          ensemble.crash(coord, { silently: true })
-        }),
+      const locks = await ensemble.until(
+        Promise.all([
+          coord.lock('/a'),
+          coord.namespace('/b').lock('/c'),
+          lock(session, '/d'),
+          coord.semaphore('/e', 1).acquire(),
+        ]),
       )
-      await ensemble.until(other.jobs('mails').submit(1))
-      await ensemble.advance(2000)
-      const isFree = async (path: string) => (await other.tryLock(path)) !== undefined
-      const free = await ensemble.until(Promise.all(['/a', '/b/c', '/d', '/own'].map(isFree)))
-      assert.deepEqual(free, [!hasCallback, !hasCallback, !hasCallback, false])
-    })
-
-  for (const form of ['void close()', 'close().catch()'])
-    test(`cannot follow ${form}, so every lock stays until the run has returned`, async (ensemble) => {
-      const [coord, other] = ensemble.coords
-      const ledger = await ensemble.until(coord.lock('/ledger'))
       await ensemble.until(
         coord.jobs('mails').work(async () => {
-          if (form === 'void close()') void coord.close()
-          else coord.close().catch(assert.ifError)
-          await ensemble.sleep(1700)
-          return ledger.held
+          await Promise.all([close(coord), ensemble.sleep(1700)])
+          return locks.map(({ held }) => held)
         }),
       )
       const job = await ensemble.until(other.jobs('mails').submit(1))
-      assert.equal(await ensemble.until(job.result()), true)
+      assert.deepEqual(await ensemble.until(job.result()), [true, true, true, true])
     })
 
   for (const role of ['leader', 'follower'])
