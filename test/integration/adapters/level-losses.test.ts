@@ -1,8 +1,19 @@
 /** Data that LevelDB drops without an error. test/integration/system-calls has the tests with failing system calls. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { ClassicLevel } from 'classic-level'
+import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
 import { readStoppedLevelStore } from '../../../adapters/storage-level/read-stopped.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
@@ -39,6 +50,45 @@ describe('a LevelDB store', () => {
     for (const log of logs()) truncateSync(at(log))
     await assert.rejects(readStoppedLevelStore(at(), undefined), loss)
     for (let start = 0; start < 2; start++) await assert.rejects(append(0), loss)
+  })
+
+  it('reports the loss of a single commit', async () => {
+    await append(3)
+    await append(1)
+    for (const log of logs()) truncateSync(at(log))
+    await assert.rejects(append(0), { ...loss, message: /only 3 of at least 4 synced commits/ })
+  })
+
+  it('opens a hard-linked backup, and still reports a loss in the original', async () => {
+    await append(2)
+    mkdirSync(folder.at('backup'))
+    for (const name of readdirSync(at())) linkSync(at(name), folder.at('backup', name))
+    await append(3)
+    for (const log of logs()) truncateSync(at(log))
+    await assert.rejects(append(0), { code: loss.code })
+    rmSync(at(), { recursive: true })
+    renameSync(folder.at('backup'), at())
+    assert.equal(await append(0), 2)
+  })
+
+  it('opens older keys that were put back after the database was destroyed', async () => {
+    const withDatabase = async <T>(act: (db: ClassicLevel) => Promise<T>): Promise<T> => {
+      await using db = new ClassicLevel(at(), { keyEncoding: 'hex', valueEncoding: 'hex' })
+      return await act(db)
+    }
+    await append(2)
+    const dump = await withDatabase((db) => db.iterator().all())
+    await append(3)
+    await ClassicLevel.destroy(at())
+    await withDatabase((db) => db.batch(dump.map(([key, value]) => ({ type: 'put', key, value }))))
+    assert.equal(await append(0), 2)
+  })
+
+  it('leaves a directory that FileStorage accepts after the database was destroyed', async () => {
+    await append(2)
+    await ClassicLevel.destroy(at())
+    await using coord = await joinEnsemble({ storage: new FileStorage(at()) })
+    assert.equal(await coord.create('/a'), '/a')
   })
 
   it('reports a loss only for the sublevel that has suffered it', async () => {
