@@ -12,7 +12,10 @@ async function start() {
     verified.push(token)
     return revoked.has(token) ? [] : token.replace(/ .*/, '').split('+')
   }
-  const fleet = await startFleet({ members: 1, join: { authSchemes: [{ scheme: 'token', authenticate }] } })
+  const fleet = await startFleet({
+    members: 1,
+    join: { authSchemes: ['token', 'key'].map((scheme) => ({ scheme, authenticate })) },
+  })
   // A member of release 0.7.0 knows neither `proves` nor `unlessProved`.
   const member = { isOld: false }
   const misread = (frame: ItemFrame): ItemFrame => ({
@@ -31,6 +34,7 @@ async function start() {
   const { client } = remote
   return {
     member,
+    addKey: (key: string) => fleet.until(client.addAuth('key', key)),
     verified,
     add: (...tokens: (string | Uint8Array)[]) =>
       fleet.until(Promise.all(tokens.map((token) => client.addAuth('token', token)))),
@@ -73,6 +77,22 @@ describe('a session with renewed credentials', () => {
         assert.equal(await session.survivesMove(), outcome === 'survives')
         assert.equal(await session.survivesMove(), true)
       })
+
+  it('has an older token verified if newer tokens prove only some of its identities', async () => {
+    await using session = await start()
+    await session.add('ann+bob 1', 'ann 2', 'bob 3')
+    session.revoke('bob 3')
+    assert.equal(await session.survivesMove(), true)
+    assert.deepEqual(await session.identities(), ['ann', 'bob'])
+  })
+
+  it('keeps the same id in two schemes as two identities', async () => {
+    await using session = await start()
+    await session.add('ann 1')
+    await session.addKey('ann 2')
+    assert.equal(await session.survivesMove(), true)
+    assert.deepEqual([session.verified.toSorted(), await session.identities()], [['ann 1', 'ann 2'], ['ann']])
+  })
 
   it('has only its latest token verified by a new member or session', async () => {
     await using session = await start()

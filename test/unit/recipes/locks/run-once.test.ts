@@ -25,6 +25,26 @@ describe('runOnce', () => {
     assert.equal(await ensemble.until(ensemble.coords[0].runOnce('migrate/43', () => {})), true)
   })
 
+  it('applies timeoutMs to its first read and its wait for the lock together', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, sessionTimeoutMs: 60_000 })
+    const leader = ensemble.coords.find(({ member }) => member.role === 'leader')!
+    const follower = ensemble.coords.find((coord) => coord !== leader)!
+    await ensemble.until(leader.lock('/once/migrate/lock'))
+    ensemble.partition(
+      [follower],
+      ensemble.coords.filter((coord) => coord !== follower),
+    )
+    // The read waits behind this write.
+    const written = follower.create('/earlier')
+    void ensemble.sleep(3000).then(() => ensemble.heal())
+    const began = ensemble.now
+    await assert.rejects(ensemble.until(follower.runOnce('migrate', () => {}, { timeoutMs: 8000 })), {
+      code: 'COORD_TIMEOUT',
+    })
+    assert.ok(ensemble.now - began < 8100, `${ensemble.now - began} ms`)
+    await written
+  })
+
   it('rejects if the function fails, and lets the next caller run its function', async () => {
     await using ensemble = await createTestEnsemble({ size: 2 })
     const [a, b] = ensemble.coords
