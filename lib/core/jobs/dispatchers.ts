@@ -14,6 +14,7 @@ import { PathIndex } from '../tree/path-index.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
+import { AssignmentTotals } from './assignment-totals.ts'
 import { ChangesByQueue } from './changes-by-queue.ts'
 import { type IndexSize, JobDispatcher } from './dispatcher.ts'
 import type { GroupPin } from './group-order.ts'
@@ -56,6 +57,8 @@ export class JobDispatchers implements Decider<'jobs'> {
   /** The sum of the dispatchers' index sizes, and each one's part of it. Undefined until it is first needed. */
   #indexSize: IndexSize | undefined
   readonly #counted = new WeakMap<JobDispatcher, IndexSize>()
+  /** Undefined until it is first needed. */
+  #assignments: AssignmentTotals | undefined
 
   get indexSize(): Readonly<IndexSize> {
     if (this.#indexSize !== undefined) return this.#indexSize
@@ -73,9 +76,8 @@ export class JobDispatchers implements Decider<'jobs'> {
   }
 
   measureAssignments(tree: DataTree): { count: number; bytes: number } {
-    const total = { count: 0, bytes: 0 }
-    for (const dispatcher of this.#dispatchers.values()) dispatcher.addAssignments(tree, total)
-    return total
+    this.#assignments ??= new AssignmentTotals(this.#dispatchers.values())
+    return this.#assignments.measure(tree)
   }
 
   get isEmpty(): boolean {
@@ -168,12 +170,14 @@ export class JobDispatchers implements Decider<'jobs'> {
       if (tree.find(dispatcher.root) === undefined) {
         this.#dispatchers.delete(dispatcher.root)
         this.#count(dispatcher, noIndex)
+        this.#assignments?.delete(dispatcher)
         this.#due.cancel(dispatcher.root)
         this.#delayEnds.cancel(dispatcher.root)
         continue
       }
       yield* dispatcher.complete(context, byQueue === undefined ? context : yield* byQueue.of(dispatcher), hasSucceeded)
       this.#count(dispatcher, dispatcher.indexSize)
+      this.#assignments?.noteChanged(dispatcher)
       this.#due.cancel(dispatcher.root)
       this.#due.schedule(dispatcher.root, dispatcher.dueAt)
       this.#scheduleDelayEnd(dispatcher)
