@@ -36,3 +36,15 @@ export function concatAll<T>(parts: readonly (readonly T[])[]): T[] {
   const half = parts.length >> 1
   return concatAll(parts.slice(0, half)).concat(concatAll(parts.slice(half)))
 }
+
+/** Binary search: returns the first index from `start` that passes the test, or `end`. All later indexes must pass too. */
+export function firstWhere(start: number, end: number, passes: (index: number) => boolean): number {
+  let low = start
+  let high = end
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if (passes(middle)) high = middle
+    else low = middle + 1
+  }
+  return low
+}

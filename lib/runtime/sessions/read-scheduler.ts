@@ -77,13 +77,16 @@ export class ReadScheduler {
    */
   #begin(): void {
     this.#count = 0
-    const readers = [...this.#waiting]
+    const { size } = this.#waiting
+    // Copy only the readers that one turn can serve, because every stream of the member may be waiting.
+    const readers: Reader[] = []
+    for (const reader of this.#waiting) if (readers.push(reader) === readsPerTurn) break
     for (const [index, reader] of readers.entries()) {
       const left = readsPerTurn - this.#count
       if (left <= 0) break
       // The reader may have been removed while an earlier reader ran.
       if (!this.#waiting.delete(reader)) continue
-      this.#shareEnd = this.#count + Math.max(shareMin, left / (readers.length - index))
+      this.#shareEnd = this.#count + Math.max(shareMin, left / (size - index))
       reader.pump()
     }
     this.#shareEnd = readsPerTurn

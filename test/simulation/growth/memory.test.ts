@@ -1,6 +1,6 @@
 /** Memory is bounded by the limits and the tree's content, not by earlier writes. */
 import assert from 'node:assert/strict'
-import { buffersKeptBy } from '../../../benchmarks/growth/memory.ts'
+import { buffersKeptBy, memoryHeld } from '../../../benchmarks/growth/memory.ts'
 import { copyOf } from '../../../lib/base/bytes.ts'
 import { type Zxid, zxidOf, zxidPlus, zxidZero } from '../../../lib/base/zxid.ts'
 import { recentNodesMax } from '../../../lib/core/tree/node-store.ts'
@@ -23,6 +23,21 @@ function batchAfter(previous: Zxid, length: number): Batch {
 }
 
 describe('memory usage', () => {
+  it('the index of recent changes stays below 8 MiB, although streams keep resuming among deep paths', async () => {
+    const window = new ChangeWindow({ changes: 10_000, bytes: 8 * MiB }, zxidZero)
+    const before = await memoryHeld()
+    for (let counter = 1; counter <= 79_000; counter += 1) {
+      const path = `/${counter}${'/a'.repeat(30)}`
+      window.push(zxidOf(1, counter), [
+        { type: 'created', path, acl: undefined, parentAcl: undefined, data: undefined },
+      ])
+      if (counter % 1000 === 0) assert.ok(window.nextIn({ path, recursive: true }, window.start))
+      if (counter % 10_000 !== 9000) continue
+      const kept = (await memoryHeld()).heap - before.heap
+      assert.ok(kept < 8, `${kept} MiB are kept after ${counter} changes`)
+    }
+  })
+
   it('the buffer of recent changes stays within its byte limit, regardless of its count limit', async () => {
     const window = new ChangeWindow({ changes: 10_000, bytes: 8 * MiB }, zxidZero)
     const data = new Uint8Array(MiB)

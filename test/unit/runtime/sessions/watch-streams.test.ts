@@ -5,6 +5,7 @@ import type { Zxid } from '../../../../lib/base/zxid.ts'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
 import { readAcl } from '../../../../lib/core/tree/acl.ts'
 import type { Operation, TreeChange } from '../../../../lib/core/tree/operation.ts'
+import { parentOf } from '../../../../lib/core/tree/path.ts'
 import type { StreamEvent } from '../../../../lib/ports/session-link.ts'
 import { ChangeWindow, type WindowLimits } from '../../../../lib/runtime/sessions/change-window.ts'
 import { StreamProgress } from '../../../../lib/runtime/sessions/stream-progress.ts'
@@ -24,6 +25,48 @@ describe('ChangeWindow (recent change history)', () => {
     const next = (after: number) => window.next(at(after))?.zxid
     assert.deepEqual([3, 4, 5, 6, 8, 9, 10].map(next), [at(5), at(5), at(6), at(9), at(9), undefined, undefined])
     assert.equal(window.start, at(3))
+  })
+
+  it('finds the same changes of a scope through its index as by reading every entry', () => {
+    const paths = fc.constantFrom(
+      '/',
+      '/a',
+      '/ab',
+      '/a/b',
+      '/ü/🐟',
+      ...[15, 16, 17, 18].map((depth) => '/a'.repeat(depth)),
+    )
+    const step = fc.record({
+      created: fc.array(paths, { maxLength: 3 }),
+      path: paths,
+      recursive: fc.boolean(),
+      back: fc.nat(12),
+    })
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 40 }), (steps) => {
+        const window = new ChangeWindow({ changes: 16, bytes: 100_000 }, at(0))
+        for (const [index, { created, back, ...scope }] of steps.entries()) {
+          window.push(
+            at(index + 1),
+            created.map((path) => ({ ...change(path), type: 'created' })),
+          )
+          const isInScope = (path: string): boolean =>
+            path === scope.path ||
+            (path !== '/' && (scope.recursive ? isInScope(parentOf(path)) : parentOf(path) === scope.path))
+          const replay = (next: ChangeWindow['next'], after: Zxid): string[] => {
+            const entry = next(after)
+            if (entry === undefined) return []
+            const found = entry.changes.filter(({ path }) => isInScope(path))
+            return [...found.map(({ path }) => `${entry.zxid} ${path}`), ...replay(next, entry.zxid)]
+          }
+          const from = at(Math.max(Number(window.start), index + 1 - back))
+          assert.deepEqual(
+            replay((after) => window.nextIn(scope, after), from),
+            replay((after) => window.next(after), from),
+          )
+        }
+      }),
+    )
   })
 
   it('evicts the oldest entries when the count limit or the byte limit is exceeded', () => {
