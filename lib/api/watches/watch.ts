@@ -79,7 +79,7 @@ export interface WatchOwner {
   /** Whether a lost session is replaced automatically, so that the watch can resume on the new session. */
   readonly renews: boolean
   /** Registers the watch to be closed when the owner closes. Returns a function that unregisters the watch. */
-  own(watch: AsyncDisposable): () => void
+  own(watch: AsyncDisposable, path?: string): () => void
 }
 
 /** @internal Creates a `WatchOwner` that does not replace a lost session, so its watches end when the session ends. */
@@ -244,7 +244,7 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
     }
     // Register the watch with its session or client only on first use, so that a watch that is never iterated holds no
     // resources.
-    this.#disown ??= owner.own(this)
+    this.#disown ??= owner.own(this, request.path)
     const from = this.#resumeFrom
     // The previous session ended in the middle of a snapshot, so report a gap before the snapshot restarts.
     if (this.#hasPartialSnapshot && from === undefined) this.#buffer.push({ type: 'gap', zxid: this.#zxid as Zxid })

@@ -14,6 +14,7 @@
 
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { backlog, withReserve } from '../../api/reserve.ts'
+import { Limiter } from '../../api/waiting/limiter.ts'
 import { currentScope, inScope, type QueuedRun, type WorkScope } from '../../api/work-scope.ts'
 import { isBudgetError } from '../../base/budget-error.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
@@ -21,7 +22,7 @@ import { isOutage } from './failures.ts'
 import type { Stat } from './nodes.ts'
 import { parentOf } from './paths.ts'
 import { warnOfFullQueue, warnOfStoppedQueue } from './stall-warnings.ts'
-import { backOff, Limiter } from './waiting.ts'
+import { backOff } from './waiting.ts'
 
 /** How long a run waits for a queue from which nothing leaves. */
 const patienceMs = { otherQueue: 300_000, ownQueue: 30_000 } as const

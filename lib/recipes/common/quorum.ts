@@ -1,10 +1,10 @@
 /** Waits for a quorum, within the request timeout. */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import type { Limiter } from '../../api/waiting/limiter.ts'
 import { CoordError } from '../../base/errors.ts'
 import { throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { atMost } from '../../system/bounded-waits.ts'
 import { hasEnded, isAlive, sessionEndedError } from './lifetime.ts'
-import type { Limiter } from './waiting.ts'
 
 /**
  * Runs `call` through a concurrency limiter. Time spent in the limiter's queue counts towards the request timeout, so

@@ -4,6 +4,8 @@ import { type WaitOptions, waitWithin, warnOfIgnoredOptions } from '../../api/wa
 
 /** @internal The data source of a view, usually a `Mirror`. */
 export interface ViewSource {
+  /** The absolute path of the topmost node. */
+  readonly path: string
   readonly isBehind: boolean
   /** Resolves once the view reflects a state that was read after this call. */
   start(signal?: AbortSignal): Promise<void>
@@ -37,7 +39,7 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
 
   /** @internal Waits for a quorum, loads the initial state and resolves with this view. Closes the view on failure. */
   async start(call: string, options: WaitOptions): Promise<this> {
-    this.#disown = this.context.own(this)
+    this.#disown = this.context.own(this, this.source.path)
     try {
       await waitWithin(this.context, call, options, (signal) => this.begin(signal))
       return this

@@ -4,13 +4,13 @@
  */
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { Limiter } from '../../api/waiting/limiter.ts'
 import { CoordError, hasCode } from '../../base/errors.ts'
 import { findNow } from '../common/nodes.ts'
 import { childCount, createIn, ensureParent } from '../common/parents.ts'
 import { below, nameOf, parentOf } from '../common/paths.ts'
 import { runQueued } from '../common/quorum.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
-import { Limiter } from '../common/waiting.ts'
 import type { JobsPaths } from './jobs-tree.ts'
 
 export interface Submission {

@@ -23,6 +23,7 @@ export interface ListLimits {
 }
 
 export const all: ListLimits = { holders: Number.POSITIVE_INFINITY, waiting: Number.POSITIVE_INFINITY }
+export const onlyHolders: ListLimits = { ...all, waiting: 0 }
 
 /** The paths of the listed holders and waiters in acquisition order, and their total counts. */
 export interface HoldersAndWaiters {

@@ -20,7 +20,7 @@ import { retryAcrossSessions } from '../common/retries.ts'
 import { rewrite } from '../common/rewrite.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
 import { isShared } from './contenders.ts'
-import { all, type HoldersAndWaiters, holdersAndWaitersIn } from './holders.ts'
+import { all, type HoldersAndWaiters, holdersAndWaitersIn, type ListLimits, onlyHolders } from './holders.ts'
 
 /** A process that holds or is waiting for a lock, lease or leadership term. */
 export interface Contender extends ProcessRecord {
@@ -68,10 +68,14 @@ export async function lockStatus(
 
 /** @internal */
 export async function lockStatusIn(context: RecipeContext, path: string, signal?: AbortSignal): Promise<LockStatus> {
+  return statusOf(context, path, all, signal)
+}
+
+function statusOf(context: RecipeContext, path: string, limits: ListLimits, signal?: AbortSignal): Promise<LockStatus> {
   const parent = absolutePath(context, path)
   return retryAcrossSessions(context, async (session) => {
     for (;;) {
-      const { holders: holding, waiting } = await holdersAndWaitersAt(session, parent, signal)
+      const { holders: holding, waiting } = await holdersAndWaitersAt(session, parent, limits, signal)
       const holders = await read(context, session, holding, signal)
       // A holder released the lock between the two reads. Start over, because the lock may have a new holder.
       if (holders.length < holding.length) continue
@@ -96,7 +100,7 @@ export async function requestRelease(
   requireText('reason', reason)
   const request: ReleaseRequest = { by: processOf(context), reason }
   const holdersNow = async (): Promise<readonly Contender[] | undefined> => {
-    const { isHeld, holders } = await lockStatusIn(context, path, signal)
+    const { isHeld, holders } = await statusOf(context, path, onlyHolders, signal)
     return isHeld ? holders : undefined
   }
   const holders = (await retryAcrossSessions(context, (session) => findNow(session, holdersNow, signal))) ?? []
@@ -122,15 +126,18 @@ export async function requestReleaseFrom(
   return (await requested.catch(ignoring('COORD_NO_NODE'))) ?? false
 }
 
-async function holdersAndWaitersAt(
+/** @internal Lists the contenders' nodes. A semaphore's waiters are not even counted if the limits exclude them. */
+export async function holdersAndWaitersAt(
   session: RecipeSession,
   parent: string,
-  signal: AbortSignal | undefined,
+  limits: ListLimits,
+  signal?: AbortSignal,
 ): Promise<HoldersAndWaiters> {
   const names = await listChildren(session, parent, { signal })
   const namesIn = async (name: string): Promise<readonly string[]> =>
     names.includes(name) ? listChildren(session, below(parent, name), { signal }) : []
-  return holdersAndWaitersIn(parent, { names, leases: await namesIn('leases'), line: await namesIn('line') }, all)
+  const leases = await namesIn('leases')
+  return holdersAndWaitersIn(parent, { names, leases, line: limits.waiting > 0 ? await namesIn('line') : [] }, limits)
 }
 
 /** Builds a {@link Contender} from the data and stat of its node. */

@@ -78,6 +78,43 @@ describe('handle leak detection', () => {
     )
   })
 
+  const openers: Readonly<Record<string, (client: Client, name: number) => Promise<unknown>>> = {
+    Cache: (client, name) => client.cache(`/${name}`),
+    TopicSubscription: (client, name) =>
+      client
+        .namespace('/app')
+        .topic(`/${name}`)
+        .subscribe(() => {}),
+    GroupView: (client, name) => client.namespace(`/${name}`).group('/staff').watch(),
+  }
+  for (const [kind, open] of Object.entries(openers))
+    it(`accepts a ${kind} per customer, but not one per request @slow`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      const warningsFor = async (customers: number): Promise<string[]> => {
+        const warnings = await warningsDuring(async () => {
+          await ensemble.until(
+            Promise.all(Array.from({ length: 1000 }, (_, i) => open(ensemble.coords[0], i % customers))),
+          )
+        })
+        return warnings.map(({ message }) => message.split(',')[0] as string)
+      }
+      assert.deepEqual(await warningsFor(1000), [])
+      assert.deepEqual(await warningsFor(50), [`1000 ${kind} objects are open`])
+    })
+
+  it('does not count the handles that were closed, or whose namespace was @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const handleRequest = async (): Promise<void> => {
+      await using request = ensemble.coords[0].namespace('/app')
+      await (await request.cache('/closed')).close()
+      await request.cache('/open')
+    }
+    const warnings = await warningsDuring(async () => {
+      for (let i = 0; i < 1_001; i++) await ensemble.until(handleRequest())
+    })
+    assert.deepEqual(warnings, [])
+  })
+
   it('does not warn about submitting to 1,000 job queues @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const warnings = await warningsDuring(async () => {
