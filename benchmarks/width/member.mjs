@@ -1,4 +1,5 @@
 /** A member in a process of its own, which holds a lock and executes the commands of its parent. */
+import { on } from 'node:events'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { startMeasuring, times } from './measure.mjs'
@@ -25,6 +26,7 @@ const commands = {
   stopMeasuring: async () => ({ ...(await stopMeasuring()), 'kept its lock': lock.held }),
 }
 
-process.on('message', async ([command, argument]) => process.send({ result: await commands[command](argument) }))
 process.on('disconnect', () => process.exit())
 process.send({ result: coord.member.address })
+for await (const [[command, argument]] of on(process, 'message'))
+  process.send({ result: await commands[command](argument) })
