@@ -1,6 +1,6 @@
 /**
  * Serves a page with a live headline and a list of online visitors. Three of these processes form an ensemble. Put the
- * path of your checkout into package.json, run `npm install && npm start`, and open http://localhost:8081 in two
+ * path of the tarball into package.json, run `npm install && npm start`, and open http://localhost:8081 in two
  * windows. If you kill any one process, the pages keep working.
  */
 import { readdirSync, readFileSync } from 'node:fs'

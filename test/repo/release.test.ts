@@ -31,6 +31,14 @@ describe('release notes', () => {
   })
 })
 
+describe('the first installation command', () => {
+  for (const page of ['README.md', 'docs/getting-started.md'])
+    it(`of ${page} names the tarball that npm pack writes`, () => {
+      const [, source] = /^npm install (.*)$/m.exec(readFileSync(page, 'utf8')) ?? []
+      assert.equal(source, `/path/to/embedded-coord/embedded-coord-${version}.tgz`)
+    })
+})
+
 describe('CHANGELOG.md', () => {
   it('has one section for the version in package.json and for each release, newest first', () => {
     const headings = [...readFileSync('CHANGELOG.md', 'utf8').matchAll(/^## (.*)$/gm)].map(([, heading]) => heading)

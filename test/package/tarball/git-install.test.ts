@@ -3,7 +3,7 @@
  * docs/guides/installing.md.
  *
  * A Git install downloads the development dependencies and builds the package, which takes about a minute. By default
- * only npm installs from this repository, and the other package managers install from a prebuilt copy. With CI_FULL=1
+ * only npm 12 installs from this repository, and the other package managers install from a prebuilt copy. With CI_FULL=1
  * all of them install from this repository. A Git install sees only committed changes.
  */
 import assert from 'node:assert/strict'
@@ -16,8 +16,10 @@ import { folderFor } from '../../support/temp-folder.ts'
 interface PackageManager {
   /** The first cell of its row in the guide. */
   readonly name: string
+  /** The major version of npm. The test runs it on Node.js 24, because npm 12 does not support 20. */
+  readonly major?: number
   /** The executable, relative to the `node_modules` in which the test installs it. */
-  readonly executable?: string
+  readonly executable: string
   /** The file that holds its settings, as named in the guide. */
   readonly settingsFile?: string
   /** Whether dependencies resolve only under `yarn node`. */
@@ -25,7 +27,9 @@ interface PackageManager {
 }
 
 const packageManagers: readonly PackageManager[] = [
-  { name: 'npm' },
+  { name: 'npm', major: 10, executable: 'npm-10/bin/npm-cli.js' },
+  { name: 'npm', major: 11, executable: 'npm-11/bin/npm-cli.js' },
+  { name: 'npm', major: 12, executable: 'npm-12/bin/npm-cli.js', settingsFile: '.npmrc' },
   { name: 'pnpm 12', executable: '.bin/pnpm', settingsFile: 'pnpm-workspace.yaml' },
   { name: 'Yarn 1', executable: 'yarn/bin/yarn.js' },
   { name: 'Yarn 4', executable: '@yarnpkg/cli-dist/bin/yarn.js', settingsFile: '.yarnrc.yml', plugAndPlay: true },
@@ -50,7 +54,7 @@ function documentedArguments(name: string, source: 'Git' | 'a tarball'): string[
 
 function documentedSettings(file: string): string {
   return (
-    guide.split(`\`\`\`yaml\n# ${file}\n`)[1]?.split('```')[0] ??
+    guide.split(`\n# ${file}\n`)[1]?.split('```')[0] ??
     assert.fail(`docs/guides/installing.md does not show ${file}`)
   )
 }
@@ -88,8 +92,10 @@ describe('installing the package as the guide describes', () => {
 
   before(() => {
     tools = installAlone('pnpm@12.30.1', 'yarn@1.22.22')
-    // Both Yarn packages provide a `yarn` command, so only one of them can have a link in .bin.
-    run(tools, 'npm', ['install', '--no-bin-links', '--no-audit', '--prefer-offline', '@yarnpkg/cli-dist@4.19.0'])
+    const npms = [10, 11, 12].map((major) => `npm-${major}@npm:npm@${major}`)
+    const unlinked = ['@yarnpkg/cli-dist@4.19.0', `node-24@npm:node-${process.platform}-${process.arch}@24`, ...npms]
+    // Several packages provide the same command, and only one of them can have a link in .bin.
+    run(tools, 'npm', ['install', '--no-bin-links', '--no-audit', '--prefer-offline', ...unlinked])
     prebuiltRepository = createPrebuiltRepository(shared.path)
     registry = run('.', 'npm', ['config', 'get', 'registry']).trim().replace(/\/$/, '')
   })
@@ -98,16 +104,33 @@ describe('installing the package as the guide describes', () => {
     if (tools !== undefined) rmSync(tools, { recursive: true, force: true })
   })
 
-  for (const { name, executable, settingsFile, plugAndPlay } of packageManagers) {
+  it('works beside classic-level 2', () => {
+    const folder = installAlone('classic-level@2')
+    try {
+      run(folder, 'npm', ['install', '--no-audit', '--prefer-offline', packed()])
+      const program = `import { ClassicLevel } from 'classic-level'
+        import { joinEnsemble } from 'embedded-coord'
+        const coord = await joinEnsemble({ storage: new ClassicLevel('db') })
+        console.log(String(await coord.counter('/starts').add()))
+        await coord.close()`
+      const start = () => run(folder, process.execPath, ['--input-type=module', '--eval', program])
+      assert.deepEqual([start(), start()], ['1\n', '2\n'])
+    } finally {
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
+
+  for (const { name, major, executable, settingsFile, plugAndPlay } of packageManagers) {
     for (const source of ['Git', 'a tarball'] as const) {
-      it(`works with ${name} from ${source}`, () => {
-        const repository = name === 'npm' || process.env['CI_FULL'] ? resolve('.') : prebuiltRepository
+      it(`works with ${name}${major ? ` ${major}` : ''} from ${source}`, () => {
+        const repository = major === 12 || process.env['CI_FULL'] ? resolve('.') : prebuiltRepository
         const withPaths = (text: string): string =>
           text.replaceAll('/path/to/embedded-coord.tgz', packed()).replaceAll('/path/to/embedded-coord', repository)
         writeFileSync(application.at('package.json'), '{ "private": true }')
-        if (settingsFile) writeFileSync(application.at(settingsFile), withPaths(documentedSettings(settingsFile)))
+        // The README's installation must work without settings.
+        if (settingsFile && (major === undefined || source === 'Git')) writeFileSync(application.at(settingsFile), withPaths(documentedSettings(settingsFile)))
 
-        const command = executable === undefined ? 'npm' : join(tools as string, 'node_modules', executable)
+        const command = join(tools as string, 'node_modules', executable)
         // Yarn has a default registry of its own, and Yarn 4 rejects the variables of Yarn 1.
         const env = {
           ...(plugAndPlay
@@ -117,6 +140,7 @@ describe('installing the package as the guide describes', () => {
                 YARN_ENABLE_TELEMETRY: '0',
               }
             : { YARN_REGISTRY: registry, YARN_CACHE_FOLDER: shared.at('yarn-1') }),
+          ...(major && { PATH: `${tools}/node_modules/node-24/bin:${process.env['PATH']}` }),
           pnpm_config_store_dir: shared.at('pnpm'),
           npm_config_audit: 'false',
           npm_config_prefer_offline: 'true',
