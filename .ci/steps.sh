@@ -48,7 +48,8 @@ steps_of() {
       ;;
     comparison)
       simulated npm run compare -- pipelines --start "$START" --seeds 40
-      for family in shutdowns calls recoveries; do simulated npm run compare -- "$family" --start "$START"; done
+      for family in shutdowns calls recoveries interruptions; do simulated npm run compare -- "$family" --start "$START"; done
+      simulated npx tsx test/comparison/planted.ts
       ;;
     world)
       simulated npm run world -- --start "$START" --seeds 200

@@ -1,10 +1,29 @@
-/** The outcomes that may be worse than in the previous release. Empty this list after each release. */
-export interface Accepted {
-  /** Matches lines of the report, which have the form `family | scenario | entry: before -> after`. */
-  readonly line: RegExp
-  readonly reason: string
-  /** Limits the entry to one baseline. */
-  readonly against?: string
-}
+/** The outcomes that may differ from the previous release. Empty this list after each release. */
+import type { Accepted } from './differences.ts'
 
-export const accepted: readonly Accepted[] = []
+export const accepted: readonly Accepted[] = [
+  {
+    scenario: /^shutdowns \| .* \| (\.then|await|wrapped await) \|/,
+    key: 'works on without its lock',
+    before: true,
+    after: false,
+    scenariosMax: 63,
+    reason: 'A client keeps its locks until the run that has closed it returns.',
+  },
+  {
+    scenario: /^shutdowns \| .* \| (\.then|await) \| .* \| exits \| quorum$/,
+    key: 'lock passes on',
+    before: [1300, 3000],
+    after: [10_000, 15_000],
+    scenariosMax: 50,
+    reason: "After an exit inside that run, the locks wait for the session's end. Releasing them allowed two writers.",
+  },
+  {
+    scenario: /^pipelines \| optional submits/,
+    key: 'unfinished',
+    before: [20, 20],
+    after: [0, 0],
+    scenariosMax: 1,
+    reason: 'A run stops waiting for a queue whose room other producers take.',
+  },
+]

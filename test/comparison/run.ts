@@ -1,12 +1,12 @@
 /**
- * Runs applications on the working tree and on the two previous releases, and lists the outcomes that have become worse.
- * It fails if an outcome is worse than in the first baseline, unless accepted.ts has a reason for it.
+ * Runs applications on the working tree and on the two previous releases, and lists the outcomes that have changed.
+ * It fails if an outcome differs from the first baseline, unless accepted.ts has a reason for it.
  *
  *     npm run compare                                  every scenario
  *     npm run compare -- --sample                      the scenarios of the gate, with the first baseline only
  *     npm run compare -- shutdowns --grep 'job obeys'  some families, and the scenarios whose name matches
  *     npm run compare -- --start 5000 --seeds 20       other interleavings, and 20 other generated applications
- *     npm run compare -- --build 0.7.0 --with 0.6.0    other builds: a release, or a folder that contains dist
+ *     npm run compare -- --build 0.8.0 --with 0.7.0    other builds: a release, or a folder that contains dist
  *     npm run compare -- --with FOLDER --exact         fails on any difference, to check a refactoring
  *     npm run compare -- calls --grep outage --print   also prints each outcome as JSON
  */
@@ -16,7 +16,7 @@ import { installed, releases } from '../released/build.ts'
 import { commandLineOf } from '../support/command-line.ts'
 import { accepted } from './accepted.ts'
 import { BuildRunner } from './build-runner.ts'
-import { changesBetween, confirm, type Difference, isRegression } from './differences.ts'
+import { accept, changesBetween, confirm, type Difference, isSignificant } from './differences.ts'
 import type { Family } from './scenario.ts'
 
 const { values, positionals } = commandLineOf(import.meta.filename, {
@@ -40,20 +40,13 @@ const folderOf = (build: string): string => (releases.includes(build) ? installe
 const [ran, failed] = [new Set<string>(), new Set<string>()]
 const acceptedCounts = new Map(accepted.map((entry) => [entry, 0]))
 
-/** The list describes the next release, so it excuses no earlier one. */
-function accept(line: string, baseline: string): boolean {
-  const entry = releases.includes(values.build)
-    ? undefined
-    : accepted.find((each) => (each.against ?? baseline) === baseline && each.line.test(line))
-  if (entry !== undefined) acceptedCounts.set(entry, (acceptedCounts.get(entry) ?? 0) + 1)
-  return entry !== undefined
-}
-
 async function compare(family: string, baseline: string): Promise<void> {
   const { scenarios } = (await import(`./families/${family}.ts`)) as { scenarios: Family }
   using candidate = new BuildRunner(folderOf(values.build), family, seeds)
   using earlier = new BuildRunner(folderOf(baseline), family, seeds)
   const isBinding = baseline === values.with[0]
+  // The list describes the next release, so it excuses no earlier one.
+  const mayAccept = isBinding && !releases.includes(values.build)
   // With the same seeds, comparing a build with itself would prove nothing.
   const shift = baseline === values.build ? 100 : 0
   for (const { name, isSample } of scenarios(seeds)) {
@@ -65,7 +58,9 @@ async function compare(family: string, baseline: string): Promise<void> {
     const [before, after] = [await runBefore(0), await runAfter(0)]
     if (values.print) console.log(JSON.stringify({ title, baseline, before, after }))
     const changes = changesBetween(before, after)
-    const suspects = changes.filter((change) => isRegression(change) && !accept(lineOf(change), baseline))
+    const suspects = changes.filter(
+      (change) => isSignificant(change) && !(mayAccept && accept(acceptedCounts, title, change)),
+    )
     const lines = (values.exact ? changes : await confirm(suspects, runBefore, runAfter)).map(lineOf)
     // A scenario that throws on both builds compares nothing.
     const ending = after.results?.['scenario']

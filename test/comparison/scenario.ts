@@ -17,13 +17,13 @@ export type Api = typeof root &
 export interface Outcome {
   /** Harm that no interleaving excuses, such as lost work. */
   readonly violations?: Readonly<Record<string, boolean | undefined>>
-  /** Faults and counts, of which less is better. */
+  /** Faults and counts. */
   readonly costs?: Readonly<Record<string, number | boolean | undefined>>
-  /** Durations in milliseconds, of which less is better. */
+  /** Durations in milliseconds. */
   readonly times?: Readonly<Record<string, number | undefined>>
-  /** Results, error codes and events. Every change is worse, except from a failure to a string that starts with `ok`. */
+  /** Results, error codes and events. */
   readonly results?: Readonly<Record<string, string | undefined>>
-  /** The codes of the warnings. A new code is worse. The runner fills this in. */
+  /** The codes of the warnings. The runner fills this in. */
   readonly warnings?: readonly string[]
 }
 
@@ -55,3 +55,27 @@ export const resultOf = (call: () => unknown): Promise<string> =>
     (value) => (value === undefined || typeof value === 'boolean' ? `ok: ${value}` : 'ok'),
     (error) => (typeof error.code === 'string' ? error.code : error.name),
   )
+
+/** Records how and when calls end. */
+export class CallOutcomes {
+  readonly #clock: { readonly now: number }
+  readonly #results: Record<string, string | undefined> = {}
+  readonly #times: Record<string, number> = {}
+
+  constructor(clock: { readonly now: number }) {
+    this.#clock = clock
+  }
+
+  observe(name: string, call: () => unknown): void {
+    const began = this.#clock.now
+    this.#results[name] = 'pending'
+    void resultOf(call).then((result) => {
+      this.#results[name] = result
+      this.#times[`${name}, ms until ${result}`] = Math.round(this.#clock.now - began)
+    })
+  }
+
+  soFar() {
+    return { results: { ...this.#results }, times: { ...this.#times } }
+  }
+}

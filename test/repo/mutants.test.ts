@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
+import { regressions } from '../comparison/regressions.ts'
 import { scenarios } from '../simulation/core/scenarios/index.ts'
 import { changedFiles } from '../simulation/mutants/copy.ts'
 import { applyEdit } from '../simulation/mutants/mutant.ts'
@@ -17,6 +18,7 @@ const all = [...searched, ...scenarioMutants, ...controls]
 describe('the mutants for mutation testing', () => {
   it('all apply cleanly to the current sources', () => {
     for (const mutant of all) assert.ok(changedFiles(mutant).size > 0, mutant.id)
+    for (const edit of regressions) applyEdit(edit.title, edit, readFileSync(edit.file, 'utf8'))
     for (const mutant of testMutants) {
       applyEdit(mutant.title, mutant, readFileSync(mutant.file, 'utf8'))
       assert.ok(existsSync(mutant.caughtBy), mutant.caughtBy)

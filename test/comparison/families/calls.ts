@@ -4,7 +4,7 @@ import type { Client } from '../../../lib/index.ts'
 import { releases } from '../../released/build.ts'
 import { rows } from '../../support/public-calls.ts'
 import { type Deployment, type Disruption, deploy, disrupt, disruptedModes, disruptions } from '../disruptions.ts'
-import { type Api, type Outcome, resultOf, type Scenario } from '../scenario.ts'
+import { type Api, CallOutcomes, type Outcome, resultOf, type Scenario } from '../scenario.ts'
 
 /** When the calls are made, in milliseconds since the disruption began. */
 const moments: Record<string, (disruption: Disruption) => number> = {
@@ -40,24 +40,17 @@ async function callAll(
   const calls = await ensemble.until(Promise.all(opening))
   await ensemble.advance(500)
 
-  const results: Record<string, string | undefined> = {}
-  const times: Record<string, number> = {}
-  const observe = async (name: string, start: () => unknown): Promise<void> => {
-    const began = ensemble.now
-    results[name] = 'pending'
-    results[name] = await resultOf(start)
-    times[`${name}, ms until ${results[name]}`] = Math.round(ensemble.now - began)
-  }
+  const outcomes = new CallOutcomes(ensemble)
   const startAll = (): void => {
-    for (const { name, start } of calls) void observe(name, start)
+    for (const { name, start } of calls) outcomes.observe(name, start)
   }
   if (atMs === 0) startAll()
   else void ensemble.sleep(atMs).then(startAll)
   disrupt(deployment, disruption)
   await ensemble.advance(disruption.ms + 16_000)
-  for (const { name, events } of calls) results[`${name}, events`] = events && `[${[...events].sort().join(' ')}]`
-
-  const observed = structuredClone({ results, times })
+  const observed = outcomes.soFar()
+  for (const { name, events } of calls)
+    observed.results[`${name}, events`] = events && `[${[...events].sort().join(' ')}]`
   observed.results['final close'] = await ensemble.until(resultOf(() => client.close()))
   return observed
 }
@@ -77,7 +70,7 @@ export function* scenarios(): Iterable<Scenario> {
     for (const [moment, msOf] of Object.entries(moments))
       yield {
         name: `${name} | ${moment}`,
-        isSample: /embedded . long outage late|after a crash before/.test(`${name} ${moment}`),
+        isSample: /embedded . long outage (early|late)|after a crash before/.test(`${name} ${moment}`),
         async run(api, { seed }) {
           await using deployment = await deploy(api, seed, mode)
           return await callAll(deployment, disruption, msOf(disruption))

@@ -155,7 +155,7 @@ async function runPipeline(
   isOver = true
   const isReported = warnings.has('COORD_WARN_RETRYING')
   // A pipeline that stalls early repeats little, so these figures are comparable only if it finishes.
-  const effort = { 'repeated runs': starts - started.size, 'rejects unrelated writes': rejectedLogins > 0 }
+  const effort = { 'repeated runs': starts - started.size, 'rejected unrelated writes': rejectedLogins }
   return {
     costs: {
       stalls: !isFinished,
@@ -169,7 +169,26 @@ async function runPipeline(
   }
 }
 
+/** Each order asks for a preview, and skips it after a rejection. Web requests keep the queue of previews full. */
+async function runOptionalSubmits(api: Api, { seed }: RunContext): Promise<Outcome> {
+  await using site: Site = await sites['one member'](api, seed, 2 * 2 ** 20)
+  const { client, clock } = site
+  const [orders, previews] = [client.jobs('orders'), client.jobs('previews')]
+  const preview = (bytes: number) => previews.submit('x'.repeat(bytes), { keptMs: 1 }).catch(() => undefined)
+  const refill = async () => {
+    while (await clock.until(preview(20_000)));
+  }
+  let unfinished = 0
+  for (; unfinished < 20; unfinished += 1) await clock.until(orders.submit(unfinished))
+  await refill()
+  await clock.until(previews.work(() => clock.sleep(30_000), { capacity: 1 }))
+  await clock.until(orders.work(() => preview(100_000).then(() => (unfinished -= 1)), { capacity: 1 }))
+  while (unfinished > 0 && clock.now < 10 * minute) await clock.advance(10_000).then(refill)
+  return { costs: { unfinished }, times: { finishes: unfinished === 0 ? Math.round(clock.now) : undefined } }
+}
+
 export function* scenarios(seeds: readonly number[]): Iterable<Scenario> {
+  yield { name: 'optional submits beside a busy producer', isSample: true, run: runOptionalSubmits }
   for (const seed of seeds) {
     const pipeline = pipelineOf(seed)
     // Three of ten seeds also run in another deployment.

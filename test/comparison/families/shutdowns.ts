@@ -125,7 +125,7 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
   })
   const [peer, third, coord] = ensemble.coords
   const [app, other] = [coord.namespace('/app'), peer.namespace('/app')]
-  const times: { resolves?: number; lock?: number; takeover?: number } = {}
+  const times: { resolves?: number; aborts?: number; lock?: number; takeover?: number } = {}
   const first = { isDead: false, hasReturned: false, hasFinished: false, signal: undefined as AbortSignal | undefined }
   let atResolution: { readonly isAborted: boolean | undefined; readonly hasReturned: boolean } | undefined
   let [runs, failures, calledAt] = [0, 0, Number.NaN]
@@ -153,6 +153,9 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
     if (runs > 0) return laterRun(run)
     runs += 1
     if (work.obeys) first.signal = run.signal
+    run.signal.addEventListener('abort', () => {
+      if (!first.hasReturned && !first.isDead) times.aborts = elapsed()
+    })
     await ensemble.sleep(500)
     if (!caller.isOutside) await caller.call(close, afterClose)
     let leftMs = caller.isLastStep ? 100 : (work.ms ?? 20_000)
@@ -168,9 +171,13 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
   }
 
   const lock = await ensemble.until(app.lock('/ledger'))
-  let hasTwoHolders = false
+  let [hasTwoHolders, isUnprotected] = [false, false]
   other.lock('/ledger').then(
-    () => ([times.lock, hasTwoHolders] = [elapsed(), lock.held && !first.isDead]),
+    () => {
+      times.lock = elapsed()
+      hasTwoHolders = lock.held && !first.isDead
+      isUnprotected = runs > 0 && !first.isDead && !first.hasReturned && times.aborts === undefined
+    },
     () => {},
   )
   if (work.start) {
@@ -198,7 +205,7 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
     isOver = work.recurs ? times.takeover !== undefined : !work.start || state === 'done' || state === 'failed'
   }
 
-  const violations = { 'lost work': isLost, 'two holders': hasTwoHolders }
+  const violations = { 'lost work': isLost, 'two holders': hasTwoHolders, 'works on without its lock': isUnprotected }
   // A call that never resolves hides the other faults.
   if (atResolution === undefined) return { violations, costs: { 'never resolves': true } }
   const isVoter = peer.member.members.some(({ name, voter }) => voter && name === coord.member.name)
@@ -209,6 +216,7 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
       'never resolves': false,
       'exits before the signal aborts': exits && atResolution.isAborted === false && !atResolution.hasReturned,
       'resolves while the work runs': isCutShort,
+      'is interrupted': times.aborts !== undefined,
       'dead letter': state === 'failed',
       unfinished: !isOver,
       failures,
@@ -219,6 +227,7 @@ async function measure(api: Api, seed: number, shutdown: Shutdown): Promise<Outc
     },
     times: {
       [isCutShort ? 'resolves early' : 'resolves']: times.resolves,
+      'signal aborts': times.aborts,
       'lock passes on': ownsLock ? times.lock : undefined,
       'work passes on': times.takeover,
     },
