@@ -59,7 +59,7 @@ export const resultOf = (call: () => unknown): Promise<string> =>
 /** Records how and when calls end. */
 export class CallOutcomes {
   readonly #clock: { readonly now: number }
-  readonly #results: Record<string, string | undefined> = {}
+  readonly #results: Record<string, string> = {}
   readonly #times: Record<string, number> = {}
 
   constructor(clock: { readonly now: number }) {
@@ -75,7 +75,7 @@ export class CallOutcomes {
     })
   }
 
-  soFar() {
+  soFar(): { results: Record<string, string>; times: Record<string, number> } {
     return { results: { ...this.#results }, times: { ...this.#times } }
   }
 }

@@ -7,7 +7,7 @@ import { replaced } from '../../support/system-faults.ts'
 import { testWith } from '../../support/with-fixture.ts'
 
 const minute = 60_000
-const skipIfFull = (error: CoordError) => void assert.equal(error.code, 'COORD_QUOTA_EXCEEDED')
+const skipIfFull = (error: CoordError) => (error.code === 'COORD_QUOTA_EXCEEDED' ? undefined : Promise.reject(error))
 
 /** Three orders are queued, and their handlers put mails. */
 async function start() {
@@ -33,11 +33,11 @@ async function start() {
     fill,
     work: (handler: (order: number) => unknown) => ensemble.until(orders.work(handler, { capacity: 1 })),
     /** Sends a mail every 20 s, and lets web requests take its room at once. */
-    async rush(ms: number) {
+    rush: async (ms: number) => {
       for (let passedMs = 0; passedMs < ms; passedMs += 20_000) await ensemble.advance(20_000).then(sendOne).then(fill)
     },
     /** Sends all mails, and returns the recipients of those that the orders have put. */
-    async drain() {
+    drain: async () => {
       for (let count = 0; count < 200; count++) await ensemble.advance(300).then(sendOne)
       return sent
     },
@@ -80,7 +80,7 @@ describe('a run that waits for room @slow', () => {
     await work((order) => runs.push(order) && put(`${order}`))
     await rush(12 * minute)
     assert.deepEqual(
-      [(await drain()).sort(), runs.sort()],
+      [(await drain()).sort(), runs.sort((a, b) => a - b)],
       [
         ['1', '2', '3'],
         [1, 1, 2, 3],

@@ -50,7 +50,7 @@ async function callAll(
   await ensemble.advance(disruption.ms + 16_000)
   const observed = outcomes.soFar()
   for (const { name, events } of calls)
-    observed.results[`${name}, events`] = events && `[${[...events].sort().join(' ')}]`
+    if (events) observed.results[`${name}, events`] = `[${[...events].sort().join(' ')}]`
   observed.results['final close'] = await ensemble.until(resultOf(() => client.close()))
   return observed
 }
