@@ -107,7 +107,12 @@ export async function withLock<T>(
       `withLock(path, action, options) expects a function as its second argument, not ${textOf(action)}`,
     )
   checkLockOptions('withLock', options)
-  const held = await lock(target, path, options)
+  let held = await lock(target, path, options)
+  // The client may have closed since the lock was confirmed, and `action` would then run beside the next holder.
+  while (!held.held) {
+    void held.release()
+    held = await lock(target, path, options)
+  }
   try {
     return await held.whileWorking(() => action(held))
   } finally {
@@ -143,12 +148,16 @@ export async function lockAll(
           signal,
           timeoutMs: options.timeoutMs === 0 ? 0 : undefined,
         }
-        for (const path of parents) {
-          const next = await lock(target, path, perLockOptions)
-          locks.push(next)
-          // No work runs under these locks yet, so a lost session must not wait for their release.
-          unsubscribes.push(whenAborted(next.signal, () => void next.release()))
-        }
+        // If a lock is lost during the wait for a later one, start again. Acquiring it out of order could deadlock.
+        do {
+          for (const heldLock of locks.splice(0)) void heldLock.release()
+          for (const path of parents) {
+            const next = await lock(target, path, perLockOptions)
+            locks.push(next)
+            // No work runs under these locks yet, so a lost session must not wait for their release.
+            unsubscribes.push(whenAborted(next.signal, () => void next.release()))
+          }
+        } while (locks.some(({ held }) => !held))
       },
     )
   } catch (error) {

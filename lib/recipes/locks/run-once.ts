@@ -20,7 +20,7 @@ import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf, targetOf } from '../common/target.ts'
 import { watchUntil } from '../common/watch-until.ts'
 import { type Lock, lostError } from './held.ts'
-import { withLock } from './lock.ts'
+import { lock as acquire } from './lock.ts'
 
 /** Options of {@link runOnce}. `timeoutMs` limits the wait for another caller's run, and not this caller's function. */
 export interface RunOnceOptions extends WaitOptions {
@@ -61,17 +61,33 @@ export async function runOnce(
     (await waitWithin(context, 'runOnce', remaining(), (signal) => doneBy(context, done, signal))) !== undefined
   // Fast path. A stale read is harmless, because the check is repeated under the lock.
   if (await isDone()) return false
-  const runHere = async (lock: Lock): Promise<boolean> => {
+  let hasRun = false
+  const runHere = async (lock: Lock): Promise<boolean | 'lost'> => {
     // Check again under the lock. This read cannot be stale: the local replica has applied the previous holder's
     // release, and therefore all of that holder's earlier writes.
     if (await isDone()) return false
+    // The read outlasts the loss of the session, after which another process may be running its function.
+    if (!lock.held) return 'lost'
+    hasRun = true
     await run(lock)
     // If the lock was lost, `run` may have returned early and another process may be running it, so do not record
     // success.
     if (!lock.held) throwAfterEffect(lostError(lock.path))
     return noteDone(context, done, lock, keptMs).catch(throwAfterEffect)
   }
-  return withLock(targetOf(context), `${parent}/lock`, runHere, remaining())
+  for (;;) {
+    const lock = await acquire(targetOf(context), `${parent}/lock`, remaining())
+    const outcome = await lock
+      .whileWorking(() => runHere(lock))
+      .catch(async (error: unknown) => {
+        const released = lock.release()
+        // A call that has timed out or was aborted must not wait for a quorum.
+        if (hasRun) await released
+        throw error
+      })
+    const released = lock.release()
+    if (outcome !== 'lost') return released.then(() => outcome)
+  }
 }
 
 /**

@@ -47,13 +47,13 @@ describe('calls during an outage @slow', () => {
     assert.deepEqual(order, [0, 1, 2, 3, 4])
   })
 
-  it('lockAll starts with an aborted signal if it lost one lock while it waited for another', async () => {
+  it('lockAll starts again if it lost one lock while it waited for another', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [coord] = ensemble.coords
     const last = await ensemble.until(coord.lock('/b'))
     const all = coord.lockAll(['/a', '/b'])
     await ensemble.advance(100)
     await ensemble.until(coord.delete('/a', { recursive: true }).then(() => last.release()))
-    assert.equal((await ensemble.until(all)).signal.reason.code, 'COORD_LOCK_LOST')
+    assert.equal((await ensemble.until(all)).held, true)
   })
 })

@@ -69,6 +69,6 @@ describe('after a loss of quorum @slow', () => {
     await ensemble.advance(5000)
     assert.equal(a.state, 'connected')
     await ensemble.until(blocking.release())
-    assert.equal((await ensemble.until(all)).held, false)
+    assert.equal((await ensemble.until(all)).held, true)
   })
 })
