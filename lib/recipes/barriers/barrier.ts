@@ -27,7 +27,7 @@ export class Barrier {
   async set(options: HandleOptions = {}): Promise<void> {
     const signal = signalOf('barrier.set', options)
     const [parent, name] = [parentOf(this.#path), nameOf(this.#path)]
-    await retryAcrossSessions(this.#context, async (session) => {
+    await retryAcrossSessions(this.#context, signal, async (session) => {
       for (;;) {
         const created = createIn(this.#context, session, parent, name, undefined, { signal })
         if ((await created.catch(ignoring('COORD_NODE_EXISTS'))) !== undefined) return

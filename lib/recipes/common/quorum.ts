@@ -19,7 +19,8 @@ export function runQueued<T>(
   const begun = context.clock.now()
   return limiter.run(async () => {
     const hasWaited = context.clock.now() > begun
-    if (hasWaited && !(await isServedBy(context, begun + context.requestTimeoutMs))) throw noQuorumError(context)
+    if (hasWaited && !(await isServedBy(context, begun + context.requestTimeoutMs, signal)))
+      throw noQuorumError(context)
     return call()
   }, signal)
 }

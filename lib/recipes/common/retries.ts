@@ -6,14 +6,18 @@ import { hasEnded, isAlive, openSession } from './lifetime.ts'
 import { isServedBy } from './quorum.ts'
 import { backOff } from './waiting.ts'
 
+type Attempt<T> = (session: RecipeSession) => Promise<T>
+
 /**
  * Runs `attempt` with the current session. If the session ends and the attempt is known to have had no effect, retries
- * with the next session. Each retry first waits for a quorum, and all of these waits share one request timeout.
+ * with the next session. Each retry first waits for a quorum, and all of these waits share one request timeout. If
+ * `attempt` obeys a signal, pass that signal too, so that it ends these waits.
  */
 export async function retryAcrossSessions<T>(
   context: RecipeContext,
-  attempt: (session: RecipeSession) => Promise<T>,
+  ...args: [attempt: Attempt<T>] | [signal: AbortSignal | undefined, attempt: Attempt<T>]
 ): Promise<T> {
+  const [signal, attempt] = args.length === 1 ? [undefined, args[0]] : args
   const deadline = context.clock.now() + context.requestTimeoutMs
   for (;;) {
     const session = openSession(context)
@@ -21,7 +25,7 @@ export async function retryAcrossSessions<T>(
       return await attempt(session)
     } catch (error) {
       if (!isOutage(error) || !error.notApplied || session === context.session || hasEnded(context)) throw error
-      if (!(await isServedBy(context, deadline))) throw error
+      if (!(await isServedBy(context, deadline, signal))) throw error
     }
   }
 }

@@ -9,7 +9,7 @@
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { ignoring } from '../../base/errors.ts'
-import { throwIfAborted } from '../../system/aborts.ts'
+import { untilAborted } from '../../system/bounded-waits.ts'
 import { readNode } from '../common/nodes.ts'
 import { createIn, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
@@ -40,7 +40,9 @@ export async function putDelayed(
   signal: AbortSignal | undefined,
 ): Promise<string> {
   const id = delayedIdOf(context.clock.wallNow() + item.delayMs, item.rank, context.uniqueName())
-  await retryAcrossSessions(context, (session) => createIn(context, session, paths.delayed, id, item.data, { signal }))
+  await retryAcrossSessions(context, signal, (session) =>
+    createIn(context, session, paths.delayed, id, item.data, { signal }),
+  )
   return id
 }
 
@@ -83,8 +85,7 @@ export async function moveDue(
     }
     const due = delayed.filter(({ dueAt }) => dueAt <= now)
     if (due.length === 0) return done(Math.min(first.dueAt - now, pollIntervalMsMax))
-    const moved = await Promise.all(due.map((item) => move(context, session, paths, item)))
-    throwIfAborted(signal)
+    const moved = await untilAborted(Promise.all(due.map((item) => move(context, session, paths, item))), signal)
     count += moved.filter(Boolean).length
     if (moved.includes(true)) continue
     isBlocked = true

@@ -107,6 +107,15 @@ export class QueueItem<V> extends Lock {
     return super.release(...ignored)
   }
 
+  /** @internal Returns an item that the application has not received, without counting a failure. Never rejects. */
+  withdraw(): Promise<void> {
+    this.#finished = withdrawClaim(this.#context, this.#paths, this.#claim)
+    this.setInUse(false)
+    this.disown()
+    this.end()
+    return this.#finished
+  }
+
   /** @internal */
   protected override free(): Promise<void> {
     return this.#finished?.catch(() => {}) ?? super.free()

@@ -14,7 +14,8 @@ import { decodeValue, encodeValue } from '../../api/values/values.ts'
 import { checkWaitOptions, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
 import { ownBytes } from '../../base/bytes.ts'
 import { CoordError, ignoring, throwAfterEffect } from '../../base/errors.ts'
-import { throwIfAborted } from '../../system/aborts.ts'
+import type { Timer } from '../../ports/clock.ts'
+import { abortNow, throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { isOutage } from '../common/failures.ts'
 import { deleteOwn, readNode } from '../common/nodes.ts'
 import { type ListingOptions, listChildren } from '../common/parents.ts'
@@ -31,7 +32,7 @@ type Taken<V> = { readonly value: V } | { readonly error: unknown; readonly isCo
 /** A timeout must mean that no value has changed hands, so it aborts `wait`, but lets a `write` in flight settle. */
 type Signals = Readonly<Record<'wait' | 'write', AbortSignal | undefined>>
 
-/** How long a `put` may take after its timeout to withdraw its offer. */
+/** How long a timed-out `put` may take to withdraw its offer, and an aborted `take` to finish its claim. */
 const settleMs = 1000
 
 /** An unbuffered queue that hands each value directly from a waiting producer to one consumer. */
@@ -57,7 +58,8 @@ export class SynchronousQueue<V> {
 
   /**
    * Offers a value and waits until a consumer has taken it. If the call is aborted or rejects with
-   * `COORD_CONNECTION_LOSS`, a consumer may have taken the value. After any other error, the value was not delivered.
+   * `COORD_CONNECTION_LOSS` or `COORD_CLOSED`, a consumer may have taken the value. After any other error, the value was
+   * not delivered.
    */
   async put(value: V, options: WaitOptions = {}): Promise<void> {
     checkWaitOptions('put', options)
@@ -96,7 +98,7 @@ export class SynchronousQueue<V> {
       if (session.state === 'suspended') await untilResumed(this.#context, session, this.#offers, wait)
       return await createSequential(this.#context, session, this.#offers, data, signal)
     }
-    const { session, path, leave } = await retryAcrossSessions(this.#context, offer)
+    const { session, path, leave } = await retryAcrossSessions(this.#context, wait, offer)
     try {
       const end = await watchUntil(
         this.#context,
@@ -128,7 +130,8 @@ export class SynchronousQueue<V> {
   }
 
   /**
-   * Takes the oldest offered value, waiting if there is none. Delivery is at most once.
+   * Takes the oldest offered value, waiting if there is none. Delivery is at most once. An aborted call waits up to a
+   * second for a handover that has begun, and resolves if that succeeds.
    * @throws {@link CoordError} `COORD_CONNECTION_LOSS` if the reply was lost. A value may then have been consumed
    * without being delivered.
    */
@@ -177,24 +180,36 @@ export class SynchronousQueue<V> {
     session: RecipeSession,
     name: string,
     waiter: WaiterNode | undefined,
-    { wait, write: signal }: Signals,
+    { wait, write }: Signals,
   ): Promise<Taken<V> | 'lost' | undefined> {
     const path = below(this.#offers, name)
     const found = await readNode(session, path, { signal: wait })
     if (found === undefined) return undefined
     const { data, stat } = found
+    throwIfAborted(write)
+    // Once the claim is sent, only this call can deliver the value, so an abort gives it time to settle.
+    const cut = new AbortController()
+    let timer: Timer | undefined
+    const release = whenAborted(write, () => {
+      timer = this.#context.clock.setTimer(settleMs, () => abortNow(cut))
+    })
     try {
       // Create a receipt node to notify the producer that its value was taken. It is a container, so that the ensemble
       // removes it if the producer has died.
       const receipt = { type: 'create', path: below(this.#receipts, name), mode: 'container' } as const
       const ifHeld = { path, token: stat.czxid }
       const operations = [{ type: 'delete', path }, receipt] as const
-      const claimed = await claimOnce(this.#context, session, this.#receipts, operations, waiter, { ifHeld, signal })
+      const options = { ifHeld, signal: cut.signal, stop: write }
+      const claimed = await claimOnce(this.#context, session, this.#receipts, operations, waiter, options)
       if (claimed === undefined || claimed === 'lost') return claimed
     } catch (error) {
+      throwIfAborted(write)
       // The outcome is unknown. Return the error instead of retrying, because a retry could consume a second value.
       if (isOutage(error) && !error.notApplied) return { error }
       throw error
+    } finally {
+      release()
+      timer?.cancel()
     }
     try {
       return { value: decodeValue(this.#context.codec, data, path) as V }
