@@ -1,7 +1,18 @@
-/** Every call is aborted while each of its requests is in flight, and must leave nothing on the member. */
+/**
+ * Calls are interrupted at each of their steps, and must keep their promises and leave nothing behind. To cover a new
+ * call, add it to interrupted/situations.ts.
+ */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { type Client, type Coord, setWarningHandler } from '../../../lib/index.ts'
+import { Random } from '../../../lib/testing/random.ts'
+import { firstSeed } from '../../support/seeds.ts'
 import { Fleet } from '../../unit/remote/fleet.ts'
+import { exceptions } from './interrupted/exceptions.ts'
+import type { Step } from './interrupted/interruptions.ts'
+import { situations } from './interrupted/situations.ts'
+import { type Mode, modes } from './interrupted/stage.ts'
+import { type Case, sweep } from './interrupted/sweep.ts'
 import { once, outageCalls, sleepIn } from './leak-cycles.ts'
 import { interceptCalls } from './session-calls.ts'
 
@@ -71,4 +82,71 @@ describe('an aborted call leaves no watch, ephemeral node or session', () => {
         if (await isAbortedAt(request)) assert.deepEqual(await count(), before, `aborted at request ${request}`)
       }
     })
+})
+
+/** The combinations with narrow windows, which a sample would miss. Only the microtasks before a callback run. */
+const regressions: readonly (readonly [Mode, situation: string, interruption: string, Step['kind']])[] = [
+  ['remote', 'lockAll', 'lost session', 'ms'],
+  ['remote', 'withLock', 'client close', 'microtask'],
+  ['remote', 'runOnce', 'lost session', 'ms'],
+  ['remote', 'runOnce', 'timeout in an outage', 'ms'],
+  ['remote', 'singleton', 'concurrent close', 'microtask'],
+  ['remote', 'singleton', 'concurrent resign', 'callback'],
+  ['remote', 'semaphore, used path', 'timeout in an outage', 'ms'],
+  ['remote', 'doubleBarrier.enter', 'concurrent close and enter', 'ms'],
+  ['remote', 'queue.take, used path', 'timeout and retry', 'ms'],
+  ['remote', 'queue.take, used path', 'abort after a lost session', 'ms'],
+  ['embedded', 'queue.take, delayed', 'timeout in an outage', 'ms'],
+  ['embedded', 'channel.take, ready', 'abort', 'ms'],
+  ['embedded', 'channel.take, ready', 'abort in an outage', 'ms'],
+  ['embedded', 'tryLock, taken', 'abort in an outage', 'ms'],
+  ['embedded', 'jobs.work', 'namespace close', 'ms'],
+  ['embedded', 'task run', 'client close', 'ms'],
+  ['embedded', 'task run', 'namespace close', 'ms'],
+  ['remote', 'schedule', 'concurrent close', 'callback'],
+  ['remote', 'task run', 'concurrent dispose', 'microtask'],
+  ['remote', 'job retry', 'concurrent dispose', 'microtask'],
+]
+
+/** Chooses every nth case, and seven times fewer of the ordinary microtasks. `START` shifts the choice. */
+function thin(cases: readonly Case[], stride: number): Case[] {
+  const strideOf = ({ kind, precedesCallback }: Step): number =>
+    kind === 'microtask' && !precedesCallback ? 7 * stride : stride
+  return cases.filter(({ step }, index) => (firstSeed() + index) % strideOf(step) === 0)
+}
+
+function sample(cases: readonly Case[], title: string): Case[] {
+  const [random, pool] = [new Random(firstSeed(), title), thin(cases, 1)]
+  return Array.from({ length: 3 }, () => pool[random.between(0, pool.length - 1)]!)
+}
+
+describe('an interrupted call keeps its promises', () => {
+  before(() => setWarningHandler(() => {}))
+  after(() => setWarningHandler(undefined))
+
+  const test = (title: string, ...args: Parameters<typeof sweep>): unknown =>
+    it(title, async () => {
+      const { trials, problems } = await sweep(...args)
+      assert.deepEqual(problems, [])
+      assert.ok(trials > 0)
+    })
+
+  for (const mode of modes)
+    for (const [name, situation] of Object.entries(situations)) {
+      test(`@sample ${mode}: ${name}`, mode, situation, (cases) => sample(cases, mode + name))
+      test(`@full ${mode}: ${name}`, mode, situation, (cases) => thin(cases, Number(process.env['STRIDE'] ?? 3)))
+    }
+
+  for (const [mode, name, interruption, kind] of regressions)
+    test(`@sample at each ${kind}, ${mode}: ${name}, ${interruption}`, mode, situations[name]!, (cases) =>
+      cases.filter(
+        ({ name, step }) =>
+          name === interruption && step.kind === kind && (kind !== 'microtask' || step.precedesCallback),
+      ),
+    )
+
+  it('@sample except as the manual says', () => {
+    for (const [page, sentence] of Object.values(exceptions))
+      assert.ok(readFileSync(`docs/guides/${page}.md`, 'utf8').includes(sentence), `${page}.md lacks: ${sentence}`)
+  })
 })
