@@ -52,8 +52,11 @@ export class QueueNodes {
 
   find(name: string): Folder | undefined {
     const known = this.#parents.get(name)
-    if (known !== undefined) return known
-    const found = this.root.open(name)
+    // Another instance may have replaced the node: a child job's submission also opens the queue of its parent.
+    const node = this.root.child(name)
+    const isReplacedAgain = known?.node.mode === 'ephemeral' && !this.rules.replacesEphemeralsOnce
+    if (known?.node === node || isReplacedAgain) return known
+    const found = this.root.open(name, node)
     if (found !== undefined) this.#parents.set(name, found)
     return found
   }

@@ -58,15 +58,12 @@ export function submitChild(writer: Writer): void {
   const run = pickRun(writer)
   if (run === undefined) return
   const { queue: root, name: job, worker, token, position, session } = run
-  const parent = { root, job, step: random.pick(steps), worker, token: `${token}`, position, resets: true }
-  const child = {
-    name: random.pick(names),
-    data: recordOf({ parent, key: random.pick(keys) }),
-    replaces: false,
-    keptMs: 0,
-  }
+  const add = steps.slice(random.between(0, 1)).map((step) => {
+    const parent = { root, job, step, worker, token: `${token}`, position, resets: true }
+    return { name: random.pick(names), data: recordOf({ parent, key: random.pick(keys) }), replaces: false, keptMs: 0 }
+  })
   const queue = random.chance(0.5) ? root : random.pick(queues)
-  const outcome = decideJobs(writer, queue, { add: [child] }, session)?.added[0]?.outcome
+  const outcome = decideJobs(writer, queue, { add }, session)?.added[0]?.outcome
   if (outcome === 'new') writer.outcomes.add(queue === root ? "child in its parent's queue" : 'child in another queue')
 }
 
