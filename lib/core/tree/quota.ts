@@ -18,6 +18,7 @@ const belowQuotaRoot = `${quotaRoot}/`
 const limitsName = 'zookeeper_limits'
 const statsName = 'zookeeper_stats'
 
+export const quotaFolderOf = (path: string): string => quotaRoot + path
 export const limitsPathOf = (path: string): string => joinPath(quotaRoot + path, limitsName)
 export const statsPathOf = (path: string): string => joinPath(quotaRoot + path, statsName)
 
@@ -116,6 +117,23 @@ const innerSuffix = ';inner=1'
 
 export const withInnerSuffix = (limits: Uint8Array | undefined): Uint8Array =>
   new TextEncoder().encode(new TextDecoder().decode(limits) + innerSuffix)
+
+/** Precedes each of the application's limits, in the limits string of a quota that a client has tightened. */
+const outerPrefix = ';outer_'
+
+/**
+ * Combines a client's limits with the application's on the same path. The lower value of each limit applies. The
+ * application's values are kept as well, so that the client can raise its limits up to them again.
+ */
+export function tightened(stored: Uint8Array | undefined, requested: Uint8Array | undefined): Uint8Array {
+  const [current = '', ...kept] = new TextDecoder().decode(stored).split(outerPrefix)
+  const [outer, inner] = [parseLimits(kept.length > 0 ? kept.join(';') : current), termsIn(requested).limits]
+  const names = Object.keys(keysOfLimits) as (keyof QuotaLimits)[]
+  const lower = (a?: number, b?: number): number | undefined => (a === undefined ? b : Math.min(a, b ?? a))
+  const limits = Object.fromEntries(names.map((name) => [name, lower(outer[name], inner[name])]))
+  const suffix = names.map((name) => `${outerPrefix}${keysOfLimits[name]}=${outer[name] ?? -1}`).join('')
+  return new TextEncoder().encode(formatLimits(limits) + suffix)
+}
 
 /** Parses the data of a quota's limits node. */
 export function termsIn(data: Uint8Array | undefined): QuotaTerms {
@@ -225,12 +243,15 @@ export class Quota {
     this.keys = keys
   }
 
-  /** Whether this additional usage would exceed a hard limit. Adding zero is always allowed, even above the limit. */
-  rejects(more: QuotaUsage): boolean {
+  /**
+   * Whether this additional usage would exceed `factor` times a hard limit. Adding zero is always allowed, even above
+   * the limit.
+   */
+  rejects(more: QuotaUsage, factor = 1): boolean {
     const { hardCount, hardBytes } = this.terms.limits
     return (
-      (more.count !== 0 && hardCount !== undefined && this.usage.count + more.count > hardCount) ||
-      (more.bytes !== 0 && hardBytes !== undefined && this.usage.bytes + more.bytes > hardBytes)
+      (more.count !== 0 && hardCount !== undefined && this.usage.count + more.count > factor * hardCount) ||
+      (more.bytes !== 0 && hardBytes !== undefined && this.usage.bytes + more.bytes > factor * hardBytes)
     )
   }
 

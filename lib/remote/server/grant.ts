@@ -3,7 +3,7 @@
  * its chroot, access level and identities.
  */
 
-import { limitedBy } from '../../api/quota.ts'
+import { limitedBy, limitsPathOf } from '../../api/quota.ts'
 import { unreachable } from '../../base/errors.ts'
 import type { Operation } from '../../core/tree/operation.ts'
 import type { Identity, ReadOperation, SessionCall } from '../../ports/session-link.ts'
@@ -121,13 +121,21 @@ function mayChange(
   return type === 'create' && !operation.mode.includes('sequential')
 }
 
+/** The longest limits string has about 110 bytes. Quota nodes count towards no quota, so they must not hold more. */
+const limitsBytesMax = 256
+
 /**
- * Whether the client may change this quota node. A client may manage quotas for paths below its chroot, but may not set
- * ACLs on quota nodes, because all clients share the quota tree.
+ * Whether the client may change this quota node. All clients share the quota tree, so a client may make only the writes
+ * of `setQuota` and `deleteQuota`, and only for paths below its chroot.
  */
 function maySetQuota(operation: Parameters<typeof mayChange>[0], limited: string, { root }: Grant): boolean {
   if (!limited.startsWith(`${root}/`)) return false
-  if (operation.type !== 'create') return operation.type !== 'setAcl'
+  if (operation.type === 'delete') return operation.recursive !== true
+  if (operation.type !== 'create' && operation.type !== 'setData') return false
+  // A folder with such a name would itself be a quota, without limits, and exempt its subtree from the enclosing quota.
+  if (/\/zookeeper_(?:limits|stats)(?:\/|$)/.test(limited) || (operation.data?.length ?? 0) > limitsBytesMax)
+    return false
+  if (operation.type === 'setData') return operation.path === limitsPathOf(limited)
   return (
     operation.mode === 'persistent' && operation.acl === undefined && operation.path !== `/zookeeper/quota${limited}`
   )

@@ -24,6 +24,7 @@ export interface Writer {
   readonly session: SessionId
   readonly generation: number
   readonly identities: readonly Identity[]
+  readonly isConfined?: boolean
 }
 
 export class ExactlyOnceWrites<T extends Numberable> {
@@ -84,11 +85,11 @@ export class ExactlyOnceWrites<T extends Numberable> {
     this.#answeredThrough = Math.max(this.#answeredThrough, through)
   }
 
-  send(call: T, operation: WriteRequest['operation'], { session, generation, identities }: Writer): void {
+  send(call: T, operation: WriteRequest['operation'], { session, generation, identities, isConfined }: Writer): void {
     const cxid = this.#nextCxid
     this.#nextCxid += 1
     call.cxid = cxid
-    const request: WriteRequest = {
+    const plain: WriteRequest = {
       type: 'write',
       session,
       generation,
@@ -97,6 +98,7 @@ export class ExactlyOnceWrites<T extends Numberable> {
       operation,
       identities: identities.length === 0 ? undefined : identities,
     }
+    const request = isConfined === true ? { ...plain, isConfined } : plain
     this.#unanswered.add(cxid, { request, call })
     this.#submit(request)
   }

@@ -9,7 +9,7 @@
  */
 import { type Identity, isPermitted, superScheme } from '../../core/tree/acl.ts'
 import type { DataTree } from '../../core/tree/data-tree.ts'
-import type { Operation, SubOperation } from '../../core/tree/operation.ts'
+import type { DeleteOperation, Operation, SubOperation } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
 import { limitedBy } from '../../core/tree/quota.ts'
 
@@ -28,9 +28,10 @@ export function forbiddenReservedPath(
       const isReserved = operation.path === '/' || operation.path === system || operation.path.startsWith(`${system}/`)
       return isReserved && isRemoteClient(identities) ? operation.path : undefined
     }
+    case 'delete':
+      return limitedBy(operation.path) === undefined ? undefined : forbiddenDeletion(operation, identities, tree)
     case 'create':
     case 'setData':
-    case 'delete':
       return mayNotLimit(operation, identities, tree) ? operation.path : undefined
     default:
       return undefined
@@ -42,6 +43,20 @@ export function forbiddenReservedPath(
  */
 function isRemoteClient(identities: readonly Identity[]): boolean {
   return identities.some(({ scheme }) => scheme === 'ip') && !identities.some(({ scheme }) => scheme === superScheme)
+}
+
+/** A recursive delete needs the permission for every quota that it removes. */
+function forbiddenDeletion(
+  { type, path: top, recursive }: DeleteOperation,
+  identities: readonly Identity[],
+  tree: Pick<DataTree, 'find'>,
+): string | undefined {
+  const open = [top]
+  for (let path = open.pop(); path !== undefined; path = open.pop()) {
+    if (mayNotLimit({ type, path }, identities, tree)) return path
+    if (recursive === true) for (const [name] of tree.find(path)?.parentsBelow() ?? []) open.push(`${path}/${name}`)
+  }
+  return undefined
 }
 
 function mayNotLimit(
