@@ -40,7 +40,7 @@ export class AdmittedCalls {
   #count = 0
   /**
    * `'awaited'` while the member is creating the client's chroot node, during which calls are held back. `'refused'` if
-   * the node could not be created.
+   * the node could not be created, until the client sends further calls.
    */
   #root: 'awaited' | 'refused' | undefined
   /** The cxid of each in-flight write, by call id. */
@@ -93,6 +93,7 @@ export class AdmittedCalls {
   }
 
   add(calls: readonly SessionCall[]): void {
+    if (this.#root === 'refused' && calls.length > 0) this.#root = undefined
     this.#count += calls.length
     for (const call of calls) {
       const weight = weightOf(call)
@@ -162,8 +163,11 @@ export class AdmittedCalls {
       const reason = `the request is ${weight} bytes, but the limit is ${callWeightMax} bytes: split it into smaller requests`
       return { type: 'error', code: 'COORD_TOO_LARGE', reason }
     }
-    const isWithoutRoot = this.#root === 'refused' && this.#lacksRoot(call)
-    const path = isWithoutRoot ? this.#grant.root : forbiddenPath(call, this.#grant)
+    if (this.#root === 'refused' && this.#lacksRoot(call)) {
+      const reason = "the member could not create the client's root: check the quotas above it and the memory budget"
+      return { type: 'error', code: 'COORD_NO_AUTH', path: this.#grant.root, reason }
+    }
+    const path = forbiddenPath(call, this.#grant)
     return path === undefined ? undefined : { type: 'error', code: 'COORD_NO_AUTH', path }
   }
 

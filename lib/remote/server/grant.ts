@@ -161,6 +161,11 @@ const operationsOf = (operation: Operation): readonly Operation[] =>
 const isDoneBelow = ({ type }: Operation): boolean =>
   type === 'create' || type === 'setData' || type === 'check' || type === 'decide'
 
+/** Whether the grant lets the client delete its ephemeral node at `path`. */
+export function mayRelease(path: string, grant: Grant): boolean {
+  return grant.access === 'write' && isWithin(path, grant)
+}
+
 function isWithin(path: string, { root }: Grant): boolean {
   return root === '' || path === root || path.startsWith(`${root}/`)
 }
