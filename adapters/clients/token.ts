@@ -1,6 +1,6 @@
 /** Resolves the `token` option of `connect` to the token that the client presents on each connection. */
 
-import { textOf } from '../../lib/api/options/checks.ts'
+import { kindOf } from '../../lib/api/options/checks.ts'
 import { type CoordError, messageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
 import { atMost } from '../../lib/system/bounded-waits.ts'
@@ -70,7 +70,7 @@ export class Tokens {
       const token: unknown = await option(this.#rejection)
       return token === undefined || typeof token === 'string'
         ? { token }
-        : { error: `expected a string, got ${textOf(token)}` }
+        : { error: `expected a string, got ${kindOf(token)}` }
     } catch (error) {
       return { error: messageOf(error) }
     }

@@ -33,6 +33,11 @@ const coord = await joinEnsemble({
   listen: { port: memberPort(port) },
   peers: ports.map((one) => `ws://127.0.0.1:${memberPort(one)}`),
 })
+// Without a quota, any visitor could fill the memory of all members.
+await coord.create('/page').catch((error) => {
+  if (error.code !== 'COORD_NODE_EXISTS') throw error
+})
+await coord.setQuota('/page', { hardCount: 10_000, hardBytes: 1_000_000 })
 await serveClients(coord, {
   server,
   // Identify the visitor here, for example by a cookie. The browser can only read and write below `/page`.

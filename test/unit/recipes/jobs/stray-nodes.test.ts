@@ -8,7 +8,7 @@ import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 describe('an ephemeral node in a job queue', () => {
   it('gets no child when a worker suspends it as a job, and ends with its session', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'utf8' })
-    const [coord = assert.fail()] = ensemble.coords
+    const [coord] = ensemble.coords
     const [session, jobs] = [await coord.openSession(), coord.jobs('mails')]
     const worker = await jobs.work((_, run) => run.sleep('a day', 86_400_000))
     await jobs.submit('1', { id: 'model', delayMs: 86_400_000 })

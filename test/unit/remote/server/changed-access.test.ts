@@ -15,7 +15,7 @@ describe('a client that authenticates again', () => {
           signals.push(signal)
           await once(signal, 'abort')
         }
-        client.singleton('one', hold)
+        client.singleton('one', hold).on('failed', () => {})
         await client.jobs('mails').work((_, run) => hold(run))
         await client.jobs('mails').submit(1)
         while (signals.length < 3) await fleet.sleep(100)
@@ -23,7 +23,7 @@ describe('a client that authenticates again', () => {
         const successors = [
           shop.lock('/stock'),
           new Promise<void>((started) => shop.singleton('one', () => started())),
-          new Promise((started, failed) => shop.jobs('mails').work(started).catch(failed)),
+          new Promise((started, failed) => void shop.jobs('mails').work(started).catch(failed)),
         ].map((started) => started.then(() => signals.every(({ aborted }) => aborted)))
         fleet.authenticate = (grant) => ({ ...grant, ...change })
         fleet.cut(tenant)
