@@ -1,5 +1,6 @@
 /** The stored format of a configuration revision: the previous values of its keys, its author and the reason. */
-import { boolean, object, oneOf, optional, type Shape, text } from '../../base/shapes.ts'
+import { anyText, boolean, list, natural, object, oneOf, optional, type Shape, text } from '../../base/shapes.ts'
+import { type AclEntry, aclLimits } from '../../core/tree/acl.ts'
 import { nameIn } from '../common/holder-data.ts'
 import { fromJson, toJson } from '../common/json.ts'
 import { decodedName } from '../common/paths.ts'
@@ -19,6 +20,8 @@ export interface StoredRevision extends Author {
   readonly deleted?: boolean | undefined
   /** True if that deletion also deleted descendants, which the record does not retain. */
   readonly recursive?: boolean | undefined
+  /** The masked ACLs that the keys had, unless all of them equal the ACL of the record's node. */
+  readonly acls?: ReadonlyMap<string, readonly AclEntry[]> | undefined
 }
 
 /** Why a previous value is missing. `absent`: the node did not exist. `cut`: the value was too large to keep. */
@@ -32,14 +35,51 @@ export type Missing = 'absent' | 'cut'
 const notePrefix = '.note='
 const textLengthMax = 200
 
-export function revisionRecord({ before, was, deleted, recursive, ...author }: StoredRevision): Uint8Array {
+export function revisionRecord({ before, was, deleted, recursive, acls, ...author }: StoredRevision): Uint8Array {
   const cut = (text: string | undefined): string | undefined => text?.slice(0, textLengthMax).toWellFormed()
-  const note = { by: cut(author.by), reason: cut(author.reason), was, deleted, recursive }
+  const note = {
+    by: cut(author.by),
+    reason: cut(author.reason),
+    was,
+    deleted,
+    recursive,
+    acls: acls && grouped(acls, before),
+  }
   const key = notePrefix + encodeURIComponent(JSON.stringify(note))
   return toJson(stored(new Map([...before, [key, undefined]])))
 }
 
-const noteShape: Shape = object<Omit<StoredRevision, 'before'>>({
+/** An ACL, with the positions of its keys among the revision's sorted keys. */
+interface AclGroup {
+  readonly acl: readonly AclEntry[]
+  readonly keys: number[]
+}
+
+function grouped(acls: NonNullable<StoredRevision['acls']>, before: Values): AclGroup[] {
+  const groups = new Map<string, AclGroup>()
+  for (const [position, key] of [...before.keys()].sort().entries()) {
+    const acl = acls.get(key)
+    if (acl === undefined) continue
+    const id = JSON.stringify(acl)
+    const group = groups.get(id) ?? { acl, keys: [] }
+    group.keys.push(position)
+    groups.set(id, group)
+  }
+  return [...groups.values()]
+}
+
+function ungrouped(groups: readonly AclGroup[], before: Values): StoredRevision['acls'] {
+  const names = [...before.keys()].sort()
+  return new Map(groups.flatMap(({ acl, keys }) => keys.map((position) => [names[position] as string, acl] as const)))
+}
+
+type Note = Omit<StoredRevision, 'before' | 'acls'> & { readonly acls?: readonly AclGroup[] | undefined }
+
+const aclShape = list(object<AclEntry>({ scheme: anyText, id: anyText, permissions: anyText }), aclLimits.entries)
+const unlimited = Number.MAX_SAFE_INTEGER
+
+const noteShape: Shape = object<Note>({
+  acls: optional(list(object<AclGroup>({ acl: aclShape, keys: list(natural, unlimited) }), unlimited)),
   by: optional(longName),
   reason: optional(text(textLengthMax)),
   was: optional(oneOf('absent', 'cut')),
@@ -51,13 +91,13 @@ const noteShape: Shape = object<Omit<StoredRevision, 'before'>>({
 export function revisionIn(data: Uint8Array | undefined): StoredRevision | undefined {
   const before = valuesIn(fromJson(data))
   if (before === undefined) return undefined
-  let note: Partial<StoredRevision> = {}
+  let note: Note = {}
   for (const key of [...before.keys()]) {
     if (!key.startsWith('.')) continue
     before.delete(key)
     if (key.startsWith(notePrefix))
       note = recordIn(new TextEncoder().encode(decodedName(key.slice(notePrefix.length))), noteShape) ?? {}
   }
-  const { by, reason, was, deleted, recursive } = note
-  return { before, by: nameIn(by), reason, was, deleted, recursive }
+  const { by, reason, was, deleted, recursive, acls } = note
+  return { before, by: nameIn(by), reason, was, deleted, recursive, ...(acls && { acls: ungrouped(acls, before) }) }
 }

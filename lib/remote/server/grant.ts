@@ -5,6 +5,7 @@
 
 import { limitedBy, limitsPathOf } from '../../api/quota.ts'
 import { unreachable } from '../../base/errors.ts'
+import { sourceOf } from '../../core/tree/copied-acl.ts'
 import type { Operation } from '../../core/tree/operation.ts'
 import type { Identity, ReadOperation, SessionCall } from '../../ports/session-link.ts'
 
@@ -117,6 +118,7 @@ function mayChange(
   const limited = limitedBy(path)
   if (limited !== undefined && grant.root !== '') return maySetQuota(operation, limited, grant)
   if (!isWithin(path, grant)) return false
+  if (type === 'create' && operation.acl?.some((entry) => !isWithin(sourceOf(entry) ?? path, grant))) return false
   if (grant.root === '' || path !== grant.root || type === 'setData') return true
   return type === 'create' && !operation.mode.includes('sequential')
 }

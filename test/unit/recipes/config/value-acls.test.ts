@@ -1,0 +1,151 @@
+/** Revisions, rollouts, rollbacks and reverts are as protected, and as public, as the values that they copy. */
+import assert from 'node:assert/strict'
+import { sourceEntry } from '../../../../lib/core/tree/copied-acl.ts'
+import { type Coord, CREATOR_ALL_ACL, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
+import { Operator } from '../../../../lib/operator/index.ts'
+import { forbiddenPath, fullGrant } from '../../../../lib/remote/server/grant.ts'
+import { codeOf } from '../../../support/outcomes.ts'
+
+const entry = (user: string, permissions: string) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions })
+const ownerOnly = [entry('owner', 'cdrwa')]
+const team = [...ownerOnly, entry('deploy', 'rw')]
+const everyone = { percent: 100 }
+
+describe('a copy of a configuration value', () => {
+  let coord: Coord<unknown>
+  let operator: Operator
+
+  beforeEach(async () => {
+    coord = await joinEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 60_000 })
+    operator = new Operator(coord)
+    await coord.addAuth('digest', 'owner:pw')
+    await coord.create('/c')
+  })
+
+  afterEach(async () => {
+    await operator.close()
+    await coord.close()
+  })
+
+  async function sessionOf(user: string) {
+    const session = await coord.openSession()
+    await session.addAuth('digest', `${user}:pw`)
+    return session
+  }
+
+  const aclAt = async (path: string) => (await coord.getAcl(path)).acl
+
+  /** The nodes with data that a user can read. */
+  async function readableBy(user: string): Promise<string[]> {
+    const session = await sessionOf(user)
+    const [paths, readable] = [['/c', '/zookeeper/journal'], [] as string[]]
+    for (const path of paths) {
+      if ((await coord.exists(path)) === undefined) continue
+      for (const name of (await coord.getChildren(path)).children) paths.push(`${path}/${name}`)
+      if ((await session.exists(path).catch(() => undefined))?.dataLength) readable.push(path)
+    }
+    return readable
+  }
+
+  for (const publisher of ['owner', 'deploy']) {
+    it(`has the key's ACL when ${publisher} publishes or rolls out`, async () => {
+      const acl = [...team, entry('reader', 'r')]
+      await coord.create('/c/key', 1, { acl })
+      const tree = await (await sessionOf(publisher)).treeCache('/c')
+      await tree.publish({ key: 2 })
+      await tree.rollOut({ other: 0 }, everyone)
+      await tree.rollOut({ key: 3 }, { percent: 0 })
+      await tree.widenRollOut(everyone)
+      assert.deepEqual(await readableBy('stranger'), [])
+      assert.deepEqual([await aclAt('/c/.rollout'), await aclAt('/c/.history/r-0000000000')], [acl, acl])
+      assert.equal((await (await sessionOf('reader')).treeCache('/c', { member: 'm' })).get('key'), 3)
+      await tree.rollOut({ other: 0 }, everyone)
+      assert.deepEqual(await readableBy('stranger'), ['/c/.rollout'])
+    })
+
+    for (const undo of ['rollback', "operator's rollback", 'revert'])
+      it(`gets each key's own ACL from a ${undo}, after ${publisher} has removed them together`, async () => {
+        const acls = Object.entries({
+          a: [...team, entry('ann', 'r')],
+          b: [...team, entry('bob', 'r')],
+          open: OPEN_ACL,
+          shown: [...READ_ACL, ...team],
+        })
+        for (const [key, acl] of acls) await coord.create(`/c/${key}`, key, { acl })
+        const tree = await (await sessionOf(publisher)).treeCache('/c')
+        await tree.publish(Object.fromEntries(acls.map(([key]) => [key, undefined])))
+        assert.deepEqual(await readableBy('ann'), [])
+        const record = JSON.stringify((await coord.getData('/c/.history/r-0000000000')).data)
+        assert.ok(!decodeURIComponent(record).includes(digestId('ann', 'pw')))
+        if (undo === 'rollback') await tree.rollback(0)
+        else if (undo === 'revert') for (const [key] of acls) await operator.revert(`/c/${key}`)
+        else await operator.workAction('/c', 'rollBack', { id: '0' })
+        for (const [key, acl] of acls) assert.deepEqual(await aclAt(`/c/${key}`), acl)
+      })
+  }
+
+  it("keeps a recipe's ACL through an operator's rollback, beside a public key", async () => {
+    const [secrets, flags] = [await coord.treeCache('/c', { acl: CREATOR_ALL_ACL }), await coord.treeCache('/c')]
+    await secrets.publish({ password: 1, key: 1 })
+    const good = await flags.publish({ flag: 1 })
+    await secrets.publish({ password: 2, key: undefined })
+    await flags.publish({ flag: undefined })
+    await operator.workAction('/c', 'rollBack', { id: `${good}` })
+    assert.deepEqual(await readableBy('stranger'), ['/c/flag', '/c/.history/r-0000000001', '/c/.history/r-0000000003'])
+  })
+
+  it("is no more open than the recipe's ACL either", async () => {
+    await coord.create('/c/key', 1, { acl: [...READ_ACL, ...team] })
+    await (await coord.treeCache('/c', { acl: CREATOR_ALL_ACL })).rollOut({ key: 2, secret: 2 }, everyone)
+    assert.deepEqual(await readableBy('deploy'), ['/c/key'])
+  })
+
+  it('stays protected when an operator reverts the deletion of a plain node', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    await operator.delete('/c/key')
+    await operator.revert('/c/key')
+    assert.deepEqual([await aclAt('/c/key'), await readableBy('stranger')], [ownerOnly, []])
+  })
+
+  it('keeps nobody from publishing, rolling back and purging a public key', async () => {
+    const flag = await (await sessionOf('stranger')).cache('/c')
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    const tree = await coord.treeCache('/c')
+    await tree.publish({ key: 2 })
+    await tree.rollOut({ key: 3 }, everyone)
+    await flag.set(1)
+    assert.deepEqual(
+      (await flag.revisions()).map(({ number }) => number),
+      [2],
+    )
+    assert.equal(await codeOf(flag.rollback(0)), 'COORD_NO_AUTH')
+    await flag.rollback(1)
+    for (let value = 0; value < 20; value += 1) await flag.set(value)
+    assert.equal((await coord.exists('/c/.history'))?.numChildren, 20)
+    assert.equal((await (await sessionOf('stranger')).cache('/c')).value, 19)
+  })
+
+  it('is not rolled out if nobody could read it', async () => {
+    await coord.addAuth('digest', 'ann:pw')
+    await coord.create('/c/a', 1, { acl: ownerOnly })
+    await coord.create('/c/b', 1, { acl: [entry('ann', 'rw')] })
+    assert.equal(await codeOf((await coord.treeCache('/c')).rollOut({ a: 2, b: 2 }, everyone)), 'COORD_INVALID_ACL')
+  })
+
+  it("reveals no password hash, and no ACL from outside a client's root", async () => {
+    await coord.create('/c/key', 1, { acl: team })
+    const acl = [
+      ...OPEN_ACL,
+      ...CREATOR_ALL_ACL,
+      { scheme: 'digest', id: 'owner:x', permissions: 'r' },
+      sourceEntry('/c/key'),
+    ]
+    for (const user of ['deploy', 'stranger']) {
+      const session = await sessionOf(user)
+      await session.create(`/${user}`, 1, { acl })
+      assert.equal((await session.getAcl(`/${user}`)).acl.at(-1)?.id, 'owner:x')
+    }
+    const operation = { type: 'create', path: '/shop/a', data: undefined, mode: 'persistent', acl } as const
+    assert.equal(forbiddenPath({ kind: 'write', id: 1, operation }, { ...fullGrant, root: '/shop' }), '/shop/a')
+  })
+})
