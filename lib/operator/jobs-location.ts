@@ -8,6 +8,7 @@ import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import { Jobs } from '../recipes/jobs/jobs.ts'
 import { type JobsPaths, jobsPathsOf } from '../recipes/jobs/jobs-tree.ts'
 import { areJobs, type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
+import { isDispatched } from '../recipes/overviews/job-queues.ts'
 import { didYouMean } from './suggestions.ts'
 import { workPaths } from './unknown-target.ts'
 
@@ -29,7 +30,7 @@ export function locateJobs(client: RecipeContext, name: string): JobsLocation {
 export async function requireJobs(client: RecipeContext, name: string): Promise<JobsLocation> {
   const location = locateJobs(client, name)
   const parents = await retryAcrossSessions(location.context, (session) => listChildren(session, location.paths.root))
-  if (areJobs(parents)) return location
+  if (areJobs(parents) || (await isDispatched(client, location.paths.root))) return location
   const known = (await workPaths(client, 'jobs')).map((path) => path.replace(/^\/jobs\/(?=[^/]+$)/, ''))
   throw new CoordError('COORD_NO_NODE', `there is no job queue ${JSON.stringify(name)}${didYouMean(name, known)}`)
 }

@@ -6,6 +6,7 @@ import { isTransient } from '../recipes/common/failures.ts'
 import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
 import { type ConfigurationOverview, configurationOverview } from '../recipes/overviews/configuration.ts'
 import { findWork, type WorkKind } from '../recipes/overviews/find.ts'
+import { dispatchedQueues } from '../recipes/overviews/job-queues.ts'
 import { type QueueItemOverview, type QueueOverview, queueOverview } from '../recipes/overviews/queue.ts'
 import { type ScheduleOverview, scheduleOverview } from '../recipes/overviews/schedule.ts'
 import { type ServiceOverview, serviceOverview } from '../recipes/overviews/service.ts'
@@ -50,6 +51,8 @@ export interface WorkList extends PossiblyStale {
    * listed, because each list is truncated to 1,000 entries, chosen evenly across the top-level znodes.
    */
   readonly total: number
+  /** The number of those that are not listed. Absent if it is 0. */
+  readonly omitted?: number | undefined
   readonly jobs: readonly JobsOverview[]
   readonly queues: readonly QueueView[]
   readonly schedules: readonly ScheduleOverview[]
@@ -67,7 +70,7 @@ export interface WorkOptions {
   readonly limit?: number | undefined
 }
 
-const listedMax = 1000
+export const listedMax = 1000
 const limitDefault = 20
 
 export async function workOf(
@@ -83,11 +86,11 @@ export async function workOf(
     service: [],
     configuration: [],
   }
-  let total = 0
-  for await (const found of findWork(context.session, `${context.root}${path}`.replace(/(?<=.)\/$/, ''))) {
-    total += 1
-    paths[found.kind].push(found.path)
-  }
+  const top = `${context.root}${path}`.replace(/(?<=.)\/$/, '')
+  for await (const found of findWork(context.session, top)) paths[found.kind].push(found.path)
+  paths.jobs = [...new Set([...paths.jobs, ...(await dispatchedQueues(context, top))])]
+  const total = Object.values(paths).reduce((sum, { length }) => sum + length, 0)
+  const omitted = Object.values(paths).reduce((sum, { length }) => sum + Math.max(0, length - listedMax), 0)
   const all = async <T>(kind: WorkKind, read: (path: string) => Promise<T>): Promise<readonly T[]> => {
     const views: T[] = []
     for (const item of firstOf(paths[kind])) {
@@ -123,7 +126,7 @@ export async function workOf(
     services: await all('service', (item) => serviceOverview(context, item, limit)),
     configurations: await all('configuration', (item) => configurationOverview(context, item)),
   }
-  return { total, ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }
+  return { total, ...(omitted > 0 && { omitted }), ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }
 }
 
 /**

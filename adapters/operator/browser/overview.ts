@@ -32,7 +32,8 @@ function Work(): ComponentChild {
   const { now } = usePage()
   const work = useWork()
   if (work.value?.total === 0) return undefined
-  return html`<${Section} title="Work">
+  const { omitted } = work.value ?? {}
+  return html`<${Section} title="Work" note=${omitted && `without ${plural(omitted, 'more recipe')}`}>
     ${answered(work, (value) => {
       const troubles = troublesOf(value, now)
       return html`

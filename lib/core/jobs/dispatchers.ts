@@ -80,6 +80,11 @@ export class JobDispatchers implements Decider<'jobs'> {
     return this.#assignments.measure(tree)
   }
 
+  /** The paths of the queues. */
+  get roots(): string[] {
+    return Array.from(this.#dispatchers.values(), ({ root }) => root)
+  }
+
   get isEmpty(): boolean {
     return this.#dispatchers.size === 0
   }

@@ -4,7 +4,7 @@ import { joinEnsemble } from 'embedded-coord'
 import { Operator } from '../../../../lib/operator/operator.ts'
 import { ownerIn } from '../../../../lib/recipes/common/holder-data.ts'
 import type { Stat } from '../../../../lib/recipes/common/nodes.ts'
-import { allJobs } from '../../../../lib/recipes/jobs/overview.ts'
+import { allJobs } from '../../../../lib/recipes/overviews/job-queues.ts'
 import { scheduleIn } from '../../../../lib/recipes/schedules/schedule-record.ts'
 import { timesNamed } from '../../../../lib/recipes/schedules/schedule-times.ts'
 import { assignmentOf, workerOf } from '../../../../lib/recipes/workers/workers-tree.ts'
@@ -112,8 +112,8 @@ describe('job queue metrics', () => {
     await coord.create('/stock/jobs/orders/items', undefined, { parents: true })
     await coord.create('/jobs/reports/items', undefined, { parents: true })
     const names = (await allJobs(coord.recipeContext(), 10)).map(({ name }) => name)
-    assert.equal(names.length, 7)
-    assert.deepEqual([names[0], names.at(-1)], ['reports', '/stock/jobs/orders'])
+    assert.equal(names.length, 32)
+    assert.deepEqual([names[0], names[6]], ['reports', '/stock/jobs/orders'])
   })
 })
 

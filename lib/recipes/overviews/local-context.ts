@@ -2,23 +2,24 @@
  * A read-only recipe context over a member's local replica. It needs no session, so operators can inspect recipes
  * without a quorum and regardless of ACLs.
  */
-import { yieldIfNeeded } from '../api/events/slices.ts'
-import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
-import { codecOf } from '../api/values/values.ts'
-import type { ChildrenOptions, ReadRequest } from '../api/znodes.ts'
-import { CoordError } from '../base/errors.ts'
-import type { OperatedNode, Operating } from '../ports/operating.ts'
+import { yieldIfNeeded } from '../../api/events/slices.ts'
+import { type RecipeContext, type RecipeSession, uniqueName } from '../../api/recipe-context.ts'
+import { codecOf } from '../../api/values/values.ts'
+import type { ChildrenOptions, ReadRequest } from '../../api/znodes.ts'
+import { CoordError } from '../../base/errors.ts'
+import type { OperatedNode, Operating } from '../../ports/operating.ts'
 
 type Reads = Pick<RecipeSession, 'exists' | 'getData' | 'getChildren' | 'getMode' | 'getAcl' | 'multiRead'>
 
-export function localContext(operating: Operating): RecipeContext {
+export function localContext(operating: Operating, root = ''): RecipeContext {
   const { clock, pid, entropy, requestTimeoutMs } = operating
   return {
     owner: operating,
     rootOwner: operating,
     // The cast is safe because this context is passed only to code that reads.
     session: readsOf(operating) as RecipeSession,
-    root: '',
+    root,
+    jobQueues: operating.jobQueues,
     codec: codecOf(undefined) as RecipeContext['codec'],
     state: 'connected',
     clock,
@@ -26,7 +27,7 @@ export function localContext(operating: Operating): RecipeContext {
     memberName: undefined,
     pid,
     random: () => entropy.random(),
-    uniqueName: () => Buffer.from(entropy.bytes(16)).toString('hex'),
+    uniqueName: () => uniqueName(entropy),
     onState: () => () => {},
     finishing: { hasBegun: false, onBegin: () => () => {} },
     own: () => () => {},

@@ -1,0 +1,65 @@
+/** Finds and summarizes all job queues, for operators and metrics. */
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
+import { childCount, listChildren, statsIn } from '../common/parents.ts'
+import { absolutePath, below, nameOf, parentOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../jobs/overview.ts'
+
+/** The number of top-level nodes that `search` treats as namespaces. */
+const namespacesMax = 100
+
+/** Returns the queues at or below `top` that the state machine knows, except those that are about to be deleted. */
+export async function dispatchedQueues(context: RecipeContext, top: string): Promise<string[]> {
+  const paths: string[] = []
+  for (const path of context.jobQueues?.() ?? []) {
+    const isListed = `${path}/`.startsWith(below(top, '')) && nameOf(parentOf(path)) === 'jobs'
+    if (isListed && (await childCount(context.session, path)) > 0) paths.push(path)
+  }
+  return paths
+}
+
+/** Whether the state machine knows a queue at `path`, whatever other children its node has. */
+export const isDispatched = async (context: RecipeContext, path: string): Promise<boolean> =>
+  (await dispatchedQueues(context, path)).includes(path)
+
+/** Adds the queues near `top` that have no dispatcher, such as those that were only paused, or were imported. */
+async function search(session: RecipeSession, top: string, found: Set<string>, namesMax?: number): Promise<void> {
+  const list = async (path: string, limit?: number): Promise<readonly string[]> =>
+    (await listChildren(session, path, { limit }).catch(ignoring('COORD_NO_AUTH'))) ?? []
+  for (const namespace of [top, ...(await list(top, namespacesMax)).map((name) => below(top, name))]) {
+    const parent = below(namespace, 'jobs')
+    for (const [name, { numChildren }] of await statsIn(session, parent, await list(parent, namesMax))) {
+      const path = below(parent, name)
+      if (numChildren > 0 && !found.has(path) && areJobs(await list(path, jobsNodeNames.length + 1))) found.add(path)
+    }
+  }
+}
+
+/**
+ * Summarizes the job queues that the context may read, for a caller that shows only the first `shown`. Outer namespaces
+ * come first, but each takes at most half of those places while others wait, so that no tenant crowds out the rest.
+ */
+export async function allJobs(context: RecipeContext, shown?: number): Promise<readonly JobsOverview[]> {
+  const top = absolutePath(context, '/')
+  const found = new Set(await dispatchedQueues(context, top))
+  await retryAcrossSessions(context, (session) => search(session, top, found, shown))
+  const counts = new Map<string, number>()
+  const ranked = [...found].sort().map((path) => {
+    const namespace = parentOf(parentOf(path))
+    const count = (counts.get(namespace) ?? 0) + 1
+    counts.set(namespace, count)
+    const isExcess = namespace !== top && shown !== undefined && count > shown / 2
+    return { path, namespace, excess: Number(isExcess), depth: path.split('/').length }
+  })
+  ranked.sort(
+    (a, b) =>
+      a.excess - b.excess || a.depth - b.depth || Number(a.namespace > b.namespace) - Number(a.namespace < b.namespace),
+  )
+  const all: JobsOverview[] = []
+  for (const { path } of ranked) {
+    const overview = await jobsAt(context, path).catch(ignoring('COORD_NO_AUTH'))
+    if (overview !== undefined) all.push(overview)
+  }
+  return all
+}
