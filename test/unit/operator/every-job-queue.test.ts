@@ -13,11 +13,10 @@ const salaries = '/teams/payroll/jobs/salaries'
 
 /** Submits a job to a nested, protected queue that has a stray child. */
 async function submitSalary(coord: Coord<unknown>): Promise<void> {
-  const session = await coord.openSession()
-  await session.addAuth('digest', 'payroll:pw')
-  await session.create('/teams/payroll', undefined, { acl: CREATOR_ALL_ACL, parents: true })
-  await session.namespace('/teams/payroll', { recipeAcl: CREATOR_ALL_ACL }).jobs('salaries').submit(1)
-  await session.create(`${salaries}/stray`)
+  await coord.addAuth('digest', 'payroll:pw')
+  await coord.create('/teams/payroll', undefined, { acl: CREATOR_ALL_ACL, parents: true })
+  await coord.namespace('/teams/payroll', { recipeAcl: CREATOR_ALL_ACL }).jobs('salaries').submit(1)
+  await coord.create(`${salaries}/stray`)
 }
 
 const waitingIn = ({ measurements }: Coord<unknown>) =>

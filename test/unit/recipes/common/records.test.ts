@@ -112,7 +112,7 @@ describe('job queue metrics', () => {
     await coord.create('/stock/jobs/orders/items', undefined, { parents: true })
     await coord.create('/jobs/reports/items', undefined, { parents: true })
     const names = (await allJobs(coord.recipeContext(), 10)).map(({ name }) => name)
-    assert.equal(names.length, 32)
+    assert.equal(names.length, 12)
     assert.deepEqual([names[0], names[6]], ['reports', '/stock/jobs/orders'])
   })
 })

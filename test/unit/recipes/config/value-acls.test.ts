@@ -1,9 +1,11 @@
 /** Revisions, rollouts, rollbacks and reverts are as protected, and as public, as the values that they copy. */
+
 import assert from 'node:assert/strict'
 import { sourceEntry } from '../../../../lib/core/tree/copied-acl.ts'
 import { type Coord, CREATOR_ALL_ACL, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
 import { Operator } from '../../../../lib/operator/index.ts'
 import { forbiddenPath, fullGrant } from '../../../../lib/remote/server/grant.ts'
+import { otherClient } from '../../../support/other-client.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 
 const entry = (user: string, permissions: string) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions })
@@ -27,12 +29,7 @@ describe('a copy of a configuration value', () => {
     await coord.close()
   })
 
-  async function sessionOf(user: string) {
-    const session = await coord.openSession()
-    await session.addAuth('digest', `${user}:pw`)
-    return session
-  }
-
+  const sessionOf = (user: string) => otherClient(coord, user)
   const aclAt = async (path: string) => (await coord.getAcl(path)).acl
 
   /** The nodes with data that a user can read. */
