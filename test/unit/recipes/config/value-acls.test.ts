@@ -61,7 +61,7 @@ describe('a copy of a configuration value', () => {
     })
 
     for (const undo of ['rollback', "operator's rollback", 'revert'])
-      it(`gets each key's own ACL from a ${undo}, after ${publisher} has removed them together`, async () => {
+      it(`gets each key's own ACL from the ${undo}, after ${publisher} has removed them together`, async () => {
         const acls = Object.entries({
           a: [...team, entry('ann', 'r')],
           b: [...team, entry('bob', 'r')],
@@ -102,6 +102,29 @@ describe('a copy of a configuration value', () => {
     await operator.delete('/c/key')
     await operator.revert('/c/key')
     assert.deepEqual([await aclAt('/c/key'), await readableBy('stranger')], [ownerOnly, []])
+  })
+
+  for (const undo of ['rollback', 'revert'])
+    for (const successor of ['stays', 'is removed'])
+      it(`stays protected in a ${undo}, if an open key has taken its name and ${successor}`, async () => {
+        await coord.create('/c/key', 'secret', { acl: ownerOnly })
+        const tree = await coord.treeCache('/c')
+        await tree.publish({ key: undefined })
+        await coord.create('/c/key', 'public')
+        if (successor === 'is removed') await tree.publish({ key: undefined })
+        await (undo === 'revert' ? operator.revert('/c/key', { number: 1 }) : tree.rollback(0))
+        assert.deepEqual([(await coord.getData('/c/key')).data, await aclAt('/c/key')], ['secret', ownerOnly])
+      })
+
+  it('keeps the ACL that the application has set since', async () => {
+    await coord.create('/c/opened', 1, { acl: ownerOnly })
+    await coord.create('/c/closed', 1)
+    const tree = await coord.treeCache('/c')
+    await tree.publish({ opened: 2, closed: 2 })
+    await Promise.all([coord.setAcl('/c/opened', OPEN_ACL), coord.setAcl('/c/closed', ownerOnly)])
+    await tree.publish({ closed: undefined })
+    await tree.rollback(0)
+    assert.deepEqual([await aclAt('/c/opened'), await aclAt('/c/closed')], [OPEN_ACL, ownerOnly])
   })
 
   it('keeps nobody from publishing, rolling back and purging a public key', async () => {
