@@ -24,8 +24,8 @@ const actors: readonly (readonly [who: string, may: Column['may'], grant: Grant]
 
 describe("access to a tenant's data", () => {
   // Recipes warn when they retry a forbidden call.
-  before(() => void setWarningHandler(() => {}))
-  after(() => void setWarningHandler(undefined))
+  before(() => setWarningHandler(() => {}))
+  after(() => setWarningHandler(undefined))
 
   for (const [who, may, grant] of actors)
     it(`for ${who}: ${may}`, async () => {

@@ -14,21 +14,22 @@ async function withHandle<H extends AsyncDisposable | undefined>(
   opening: H | Promise<H>,
   use?: (handle: H) => unknown,
 ) {
-  await using handle = await opening
+  const handle = await opening
+  await using _closed = handle as AsyncDisposable | undefined
   return await use?.(handle)
 }
 
 /** Opens a handle, and closes it once it has called back. */
 function untilCalled(
   { signal }: Options,
-  start: (done: (value?: unknown) => void) => AsyncDisposable | Promise<AsyncDisposable>,
+  start: (finish: (value?: unknown) => void) => AsyncDisposable | Promise<AsyncDisposable>,
 ) {
-  let done: (value?: unknown) => void = () => {}
+  let finish: (value?: unknown) => void = () => {}
   const called = new Promise((resolve) => {
-    done = resolve
+    finish = resolve
   })
-  signal.addEventListener('abort', () => done())
-  return withHandle(start(done), () => called.finally(() => signal.throwIfAborted()))
+  signal.addEventListener('abort', () => finish())
+  return withHandle(start(finish), () => called.finally(() => signal.throwIfAborted()))
 }
 
 async function firstSecret(events: AsyncIterable<object>): Promise<unknown> {
@@ -59,9 +60,10 @@ const shows: Calls = {
   'Client.multiRead': (c) => c.multiRead([{ type: 'getData', path: '/leaf' }]),
   'Session.openStream, Watch.next, Watch.return': (c, o) => firstSecret(c.watch('/node', { ...everything, ...o })),
   'Watch.next, resumed': (c, o, { from }) => firstSecret(c.watch('/', { ...everything, from, ...o })),
-  'Topic.subscribe': (c, o, { from }) => untilCalled(o, (done) => c.topic('/topic').subscribe(done, { from, ...o })),
+  'Topic.subscribe': (c, o, { from }) =>
+    untilCalled(o, (finish) => c.topic('/topic').subscribe(finish, { from, ...o })),
   'Topic.subscribe, recursive': (c, o, { from }) =>
-    untilCalled(o, (done) => c.topic('/').subscribe(done, { from, recursive: true, ...o })),
+    untilCalled(o, (finish) => c.topic('/').subscribe(finish, { from, recursive: true, ...o })),
   'Job.status': (c) => c.jobs('j').job('waiting').status(),
   'Job.result': (c, o) => c.jobs('j').job('done').result(o),
   'Job.steps': (c) => c.jobs('j').job('steps').steps(),
@@ -126,13 +128,13 @@ const grows: Calls = {
   'Jobs.submit, replacing': (c) => c.jobs('j').submit(long, { id: 'waiting', replace: true }),
   'Job.send': (c) => c.jobs('j').job('steps').send('go'),
   'JobRun.step, JobRun.child, JobRun.sleep, JobRun.waitFor, JobRun.report': (c, o) =>
-    untilCalled(o, (done) =>
+    untilCalled(o, (finish) =>
       c.jobs('flow').work(async (value, run) => {
         if (value === 1) return
         await run.step('a', (step) => step.write({ type: 'create', path: '/node/step' }))
         await run.child('b', c.jobs('flow'), 1)
         await Promise.race([run.sleep('c', 1), run.waitFor('d')])
-        await run.report(1).then(done)
+        await run.report(1).then(finish)
       }, o),
     ),
   'KeyValue.set': (c) => c.keyValue('k').set('new', 1, { ifAbsent: true }),
@@ -181,13 +183,13 @@ const grows: Calls = {
   'Barrier.set': (c) => c.barrier('/new').set(),
   'DoubleBarrier.enter': (c, o) => withHandle(c.doubleBarrier('/double', 1), (barrier) => barrier.enter(o)),
   'Election.resign': (c, o) =>
-    untilCalled(o, (done) => {
-      const election = c.singleton('one', () => void election.resign().then(done, done))
+    untilCalled(o, (finish) => {
+      const election = c.singleton('one', () => void election.resign().then(finish, finish))
       return election
     }),
   'Schedule.history': (c, o) =>
-    untilCalled(o, (done) => {
-      const schedule = c.schedule('tick', { everyMs: 1000 }, (): Promise<void> => schedule.history().then(done))
+    untilCalled(o, (finish) => {
+      const schedule = c.schedule('tick', { everyMs: 1000 }, (): Promise<void> => schedule.history().then(finish))
       return schedule
     }),
   ...onOwnHandles('Registration.drain', 'Registration.resume', 'Registration.update', 'DoubleBarrier.leave'),
@@ -204,7 +206,7 @@ const changes: Calls = {
   'Jobs.resume': (c) => c.jobs('paused').resume(),
   'Job.retry': (c) => c.jobs('j').job('failed').retry(),
   'Job.cancel': (c) => c.jobs('j').job('waiting').cancel(),
-  'Jobs.work': (c, o) => untilCalled(o, (done) => c.jobs('work').work(done, o)),
+  'Jobs.work': (c, o) => untilCalled(o, (finish) => c.jobs('work').work(finish, o)),
   'RateLimit.status': (c) => c.rateLimit('r', limit).status('key'),
   'RateLimit.take': (c, o) => c.rateLimit('r', limit).take('key', o),
   'RateLimit.use, RateLimitAnswer.giveBack': async (c) => (await c.rateLimit('r', limit).use('key')).giveBack(),
