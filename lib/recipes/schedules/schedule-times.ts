@@ -154,8 +154,19 @@ function needsBothDays(expression: string): boolean {
   return [fields[day], fields[day + 2]].some((field) => field?.startsWith('*'))
 }
 
+// Croner treats `30 2,14 * * *` as an interval, which skips or repeats a run when the clocks change. Consecutive hours
+// of the night do mean an interval, like ranges and steps, and must fire in both repeated hours.
+function listsTimes(expression: string): boolean {
+  const fields = expression.trim().split(/\s+/)
+  const time = fields.slice(0, fields.length === 5 ? 2 : 3)
+  const hours = time.at(-1)?.split(',').map(Number) ?? []
+  const isHourly = hours.some((hour) => (hour <= 3 || hour >= 22) && hours.includes((hour + 1) % 24))
+  return !isHourly && time.every((field) => /^[\d,]+$/.test(field))
+}
+
 function parse(expression: string, timeZone: string | undefined): Times {
-  const options = { paused: true, domAndDow: needsBothDays(expression) }
+  const fixedTimeRule = listsTimes(expression) ? 'no-wildcard' : 'single-value'
+  const options = { paused: true, domAndDow: needsBothDays(expression), fixedTimeRule } as const
   let cron: Cron
   try {
     cron = new Cron(expression, { ...options, ...(timeZone === undefined ? {} : { timezone: timeZone }) })

@@ -100,7 +100,30 @@ describe('the stored schedule state', () => {
 
 describe('cron time calculation', () => {
   const zones = ['UTC', 'Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe']
-  const expressions = ['* * * * *', '30 2 * * *', '*/7 * * * * *', '15 1,2,3 * * SUN', '30 */3 * * *']
+  const expressions = [
+    '* * * * *',
+    '30 2 * * *',
+    '*/7 * * * * *',
+    '15 1,2,3 * * SUN',
+    '30 */3 * * *',
+    '0,30 2,14 * * *',
+  ]
+
+  for (const [expression, inSpring, inAutumn] of [
+    ['30 2,14 * * *', 2, 2],
+    ['0 30 2,14 * * *', 2, 2],
+    ['30 2,14,15 * * *', 3, 3],
+    ['0,30 2,14 * * *', 3, 4],
+    ['0 0,1,2,3,4,5 * * *', 5, 7],
+    ['0,15,30,45 1,2,3 * * *', 8, 16],
+    ['0 0-23 * * *', 23, 25],
+  ] as const)
+    it(`fires ${expression} ${inSpring} times on the shortest day, and ${inAutumn} times on the longest`, () => {
+      const times = timesOf(expression, 'Europe/Berlin')
+      const count = (midnight: string, hours: number): number =>
+        times.latest(Date.parse(midnight) + hours * 3_600_000 - 1, 30).filter((at) => at >= Date.parse(midnight)).length
+      assert.deepEqual([count('2026-03-28T23:00Z', 23), count('2026-10-24T22:00Z', 25)], [inSpring, inAutumn])
+    })
 
   it('finds the same occurrences searching forwards and backwards, even across daylight saving changes @slow', () => {
     const change = fc.constantFrom(
