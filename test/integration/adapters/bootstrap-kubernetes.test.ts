@@ -192,7 +192,7 @@ describe('kubernetesLease', () => {
     }) => {
       replies.push([status, '', { 'retry-after': '86400' }], found('first'))
       await assert.rejects(lease.read(signal))
-      await assert.rejects(lease.read(signal), /throttling requests; the next attempt is in \d\d s/)
+      await assert.rejects(lease.read(signal), /throttling requests; the next attempt is in [1-5] s/)
       assert.equal(requests.length, 1)
     })
 
