@@ -18,6 +18,7 @@ import { stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { until } from '../../support/until.ts'
 import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
 import { programPath, requireStore } from '../bootstrap-lease/programs.ts'
 import { followBackupGuide } from './backup-guide.ts'
@@ -103,6 +104,28 @@ describe('postgresArchive, with a real PostgreSQL server', () => {
     const [, advice = ''] = /run: (.+)/.exec(String(await put().catch((error: unknown) => error))) ?? []
     await server.query(advice.replace("<the application's role>", 'orders'))
     await put()
+  })
+
+  it('confirms a repeated upload only when the synchronous standby has it', async () => {
+    const archive = postgresArchive(pool, 'repeated')
+    const put = (): Promise<void> => archive.put('a', Uint8Array.of(7), signal)
+    const setStandby = async (name: string): Promise<void> => {
+      await server.query(`alter system set synchronous_standby_names = '${name}'`)
+      await server.query('select pg_reload_conf()')
+    }
+    await put()
+    await setStandby('absent')
+    await server.crash()
+    await server.start()
+    const repeated = put()
+    const waiting = "select 1 from pg_stat_activity where wait_event = 'SyncRep'"
+    try {
+      await until('the upload waits', async () => (await server.query(waiting)).length > 0)
+    } finally {
+      await setStandby('')
+    }
+    await repeated
+    assert.deepEqual([...((await archive.get('a', signal)) ?? [])], [7])
   })
 
   it('leaves no server connection waiting for a locked table', async () => {
