@@ -13,7 +13,10 @@ const webHandler = `addEventListener('unhandledrejection', (event) => {
   coord.close().then(() => process.exit(1))
 })`
 
-function run([binary, ...args]: Command, nodeOptions = '') {
+export function run(
+  [binary, ...args]: Command,
+  nodeOptions = '',
+): { status: number | null; stdout: string; printsError: boolean } {
   const env = { ...process.env, NO_COLOR: '1', DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NODE_OPTIONS: nodeOptions }
   const { status, stdout, stderr } = spawnSync(binary, args, { env, encoding: 'utf8', timeout: 90_000 })
   return { status, stdout, printsError: stderr.includes('the metrics server is down') }
@@ -31,7 +34,7 @@ export function crashHandlerSuite(
     assert.equal(run(command('shutdown', 'restart', directory)).stdout, 'converted after 0 failures\n')
   }
 
-  for (const trigger of ['SIGTERM', 'rejection', 'rejections', 'exception'])
+  for (const trigger of ['SIGTERM', 'rejection', 'rejections', 'exception', 'rejection behind signal-exit'])
     it(`closes completely with the manual's shutdown function, after a job's ${trigger}`, () =>
       assertHandsBack(trigger, handlersOfManual))
 
