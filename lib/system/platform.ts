@@ -1,7 +1,7 @@
 /**
  * Capabilities of the operating system and the JavaScript runtime. All platform and runtime checks belong in this file.
  */
-import { constants, existsSync, readFileSync } from 'node:fs'
+import { constants, existsSync, readFileSync, readlinkSync } from 'node:fs'
 import { homedir, tmpdir, uptime } from 'node:os'
 
 const isOneOf = (...names: readonly NodeJS.Platform[]): boolean => names.includes(process.platform)
@@ -92,6 +92,15 @@ export function isRunning(pid: number): boolean {
     return true
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ESRCH'
+  }
+}
+
+/** The number of this process's PID namespace, if known. Another container's PIDs mean nothing here. */
+export function pidNamespace(): string | undefined {
+  try {
+    return isLinux() && mayInspectSystem() ? readlinkSync('/proc/self/ns/pid').replace(/\D/g, '') : undefined
+  } catch {
+    return undefined
   }
 }
 

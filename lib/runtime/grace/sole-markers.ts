@@ -6,11 +6,11 @@
  * of a PID, therefore blocks no member, and a marker counts until its process is proven dead.
  */
 import { randomBytes } from 'node:crypto'
-import { readdirSync, readlinkSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isAbsent, isDenied } from '../../base/system-errors.ts'
 import { removeQuietly, textOfOwnFile } from '../../system/own-file.ts'
-import { isLinux, isRunning, mayInspectSystem } from '../../system/platform.ts'
+import { isRunning, mayInspectSystem, pidNamespace } from '../../system/platform.ts'
 import { warnOfUnprotectedRestart } from './unprotected-restart.ts'
 
 const namePattern = /^coord-sole-(\d+)-(\d+)-[\da-f]+$/
@@ -19,7 +19,7 @@ const namePattern = /^coord-sole-(\d+)-(\d+)-[\da-f]+$/
 export function writeSoleMarker(directories: readonly string[]): () => void {
   // Delete stale markers, because no founder may ever start on this machine.
   for (const directory of directories) scanSoleMarkers(directory)
-  const name = `coord-sole-${pidNamespace()}-${process.pid}-${randomBytes(6).toString('hex')}`
+  const name = `coord-sole-${pidNamespace() ?? '0'}-${process.pid}-${randomBytes(6).toString('hex')}`
   let failure: unknown
   for (const directory of directories) {
     const path = join(directory, name)
@@ -43,20 +43,11 @@ export function scanSoleMarkers(directory: string): boolean {
       if (pid === undefined) continue
       const path = join(directory, name)
       if (textOfOwnFile(path) === undefined) continue
-      if (namespace === pidNamespace() && mayInspectSystem() && !isRunning(Number(pid))) removeQuietly(path)
+      if (namespace === (pidNamespace() ?? '0') && mayInspectSystem() && !isRunning(Number(pid))) removeQuietly(path)
       else hasMarker = true
     }
   } catch (error) {
     if (!isAbsent(error) && !isDenied(error)) return true
   }
   return hasMarker
-}
-
-/** The number of this process's PID namespace, or 0 if unknown. Another container's PIDs mean nothing here. */
-function pidNamespace(): string {
-  try {
-    return isLinux() && mayInspectSystem() ? readlinkSync('/proc/self/ns/pid').replace(/\D/g, '') : '0'
-  } catch {
-    return '0'
-  }
 }

@@ -74,7 +74,7 @@ async function areStale(files: LivenessFiles, paths: readonly string[]): Promise
 }
 
 async function listProcesses({ directory, prefix }: LivenessFiles): Promise<readonly ProcessFiles[]> {
-  const pattern = new RegExp(`^(?<base>${prefix}[0-9a-f]{32})(?:-[ab]|-dead-(?<time>\\d{1,15}))?$`)
+  const pattern = new RegExp(`^(?<base>${prefix}[0-9a-f]{32})(?:-[ab]|-exit|-dead-(?<time>\\d{1,15}))?$`)
   const processes = new Map<string, ProcessFiles>()
   for (const name of await readdir(directory).catch(() => [])) {
     const { base, time } = pattern.exec(name)?.groups ?? {}

@@ -1,10 +1,12 @@
 /**
  * Checks whether an incarnation is dead. Death is proven only if both socket files exist unchanged in a local tmpfs and
  * the kernel refuses connections to both. Every other outcome (a missing file, a full backlog, no permission, no free
- * descriptor, a closed connection) proves nothing.
+ * descriptor, a closed connection) proves nothing. After a normal exit, a note replaces the files (exit-note.ts).
  */
 import type { Socket } from 'node:net'
 import { dial } from '../../system/local-socket.ts'
+import { isRunning } from '../../system/platform.ts'
+import { exitNoteOf, pidInExitNote } from './exit-note.ts'
 import { fingerprintOf, type LivenessSocket, livenessPrefix } from './incarnation.ts'
 import type { LivenessFiles } from './liveness-sweep.ts'
 
@@ -21,7 +23,10 @@ type ProbeResult =
 
 export async function probe(sockets: readonly LivenessSocket[]): Promise<ProbeResult> {
   const areThere = (): boolean => sockets.every(({ path, fingerprint }) => fingerprintOf(path) === fingerprint)
-  if (!areThere()) return { type: 'unseen' }
+  if (!areThere()) {
+    const pid = sockets[0] && pidInExitNote(exitNoteOf(sockets[0].path))
+    return { type: pid === undefined ? 'unseen' : isRunning(pid) ? 'unsure' : 'dead' }
+  }
   let refused = 0
   for (const { path } of sockets) {
     const outcome = await dial(path)
@@ -35,6 +40,7 @@ export async function probe(sockets: readonly LivenessSocket[]): Promise<ProbeRe
 /** Describes the liveness sockets in `directory` for the sweep. */
 export function socketFilesIn(directory: string): LivenessFiles {
   const isStale = async (path: string): Promise<boolean> => {
+    if (path.endsWith('-exit')) return true
     const outcome = await dial(path)
     if (typeof outcome === 'object') outcome.destroy()
     return outcome === 'ECONNREFUSED'

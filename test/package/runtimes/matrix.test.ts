@@ -12,6 +12,7 @@ import { readmePrograms, runTogether, withFreePorts } from '../../repo/docs/toge
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
 import { crashHandlerSuite } from './crash-handlers.ts'
+import { normalExitSuite } from './normal-exits.ts'
 import { type Command, Project } from './project.ts'
 import { binaryOf, commandOf, type Runtime, selectedRuntimes } from './runtimes.ts'
 import { shareFailsOver, storeIsExclusiveAndDurable } from './scenarios.ts'
@@ -83,6 +84,7 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
   })
 
   crashHandlerSuite(runtime.kind, command)
+  normalExitSuite(command)
 
   it('runs a member in a thread', () => project.check(command('thread', project.newDirectory())))
 

@@ -49,7 +49,7 @@ export class LivingProcesses implements Disposable {
     this.#children.push(child)
     const [line] = await once(createInterface(child.stdout as NodeJS.ReadableStream), 'line')
     for (const [name] of `${line}`.matchAll(/\b[0-9a-f]{32}\b/g))
-      this.#files.push(`embedded-coord-${name}-a`, `embedded-coord-${name}-b`)
+      this.#files.push(...['a', 'b', 'exit'].map((suffix) => `embedded-coord-${name}-${suffix}`))
     return { child, line: `${line}` }
   }
 

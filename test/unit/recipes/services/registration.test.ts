@@ -83,3 +83,12 @@ describe('a registration @slow', () => {
     assert.equal((await a.services.watch('api')).instances[0]?.draining, true)
   })
 })
+
+describe('the service registry of a client', () => {
+  it('is one object, so that a test can stub its methods', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    assert.equal(coord.services, coord.services)
+    assert.notEqual(coord.namespace('/a').services, coord.services)
+  })
+})

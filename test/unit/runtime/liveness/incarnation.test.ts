@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, linkSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, readdirSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { exitNoteOf } from '../../../../lib/runtime/liveness/exit-note.ts'
 import {
   createLivenessSockets,
   type LivenessSocket,
@@ -11,12 +12,14 @@ import {
   socketsOf,
   supportsLivenessSockets,
 } from '../../../../lib/runtime/liveness/incarnation.ts'
-import { probe } from '../../../../lib/runtime/liveness/socket-probe.ts'
+import { sweep, sweepLimits } from '../../../../lib/runtime/liveness/liveness-sweep.ts'
+import { probe, socketFilesIn } from '../../../../lib/runtime/liveness/socket-probe.ts'
 import { watchLivenessSockets } from '../../../../lib/runtime/liveness/socket-watch.ts'
 import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
 import { dial } from '../../../../lib/system/local-socket.ts'
 import { until } from '../../../integration/sockets/fixture.ts'
 import { kill } from '../../../support/children.ts'
+import { TempFolder } from '../../../support/temp-folder.ts'
 import { LivingProcesses } from '../living-process.ts'
 
 const live = `console.log(lives.incarnationOfProcess()); process.stdin.on('data', (text) => eval(String(text)))`
@@ -75,6 +78,7 @@ describe('socket-based process liveness detection @slow', () => {
   for (const [how, order] of [
     ['it exits', 'lives.countIncarnationUsers(1); process.exit(0)'],
     ['it throws an uncaught exception', 'lives.countIncarnationUsers(1); setTimeout(() => { throw new Error() })'],
+    ['its event loop ends', 'lives.countIncarnationUsers(1); process.stdin.destroy()'],
     ['it aborts', 'process.abort()'],
   ] as const) {
     it(`reports a process as dead when ${how}`, async () => {
@@ -84,6 +88,25 @@ describe('socket-based process liveness detection @slow', () => {
       assert.equal(await findingOf(sockets), 'dead')
     })
   }
+
+  it('does not report a process as dead that still runs after its exit event and the end of its sockets', async () => {
+    const { child, line } = await processes.start(`${noteServers}\n${live}`)
+    const sockets = socketsFrom(line)
+    child.stdin?.write("lives.countIncarnationUsers(1); process.emit('exit'); for (const each of servers) each.close()")
+    await until('the sockets are gone', () => sockets.every(({ path }) => !existsSync(path)))
+    assert.equal(await findingOf(sockets), 'unsure')
+    await kill(child)
+    assert.equal(await findingOf(sockets), 'dead')
+  })
+
+  it('ignores the exit note of another PID namespace, and sweeps it', async () => {
+    using folder = new TempFolder()
+    const sockets = socketsOf(`${'0'.repeat(32)}:1:1`, folder.path) ?? []
+    symlinkSync(`1-${2 ** 30}`, exitNoteOf(sockets[0]!.path))
+    assert.equal(await findingOf(sockets), 'unseen')
+    for (const nowMs of [0, sweepLimits.retentionMs + 1]) await sweep(socketFilesIn(folder.path), nowMs)
+    assert.deepEqual(readdirSync(folder.path), [])
+  })
 
   it("deletes a process's sockets on exit unless a session still refers to the process", async () => {
     for (const [change, left] of [

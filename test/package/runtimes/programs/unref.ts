@@ -1,0 +1,34 @@
+/** A tool that ends without `close()`: `unref.js ACTION OPTIONS`. OPTIONS is JSON. */
+import process from 'node:process'
+import { joinEnsemble } from 'embedded-coord'
+import { FileStorage } from 'embedded-coord/adapters/storage-file'
+
+const [action = '', json = ''] = process.argv.slice(2)
+const { directory, ...options } = JSON.parse(json) as { directory?: string }
+const storage = directory === undefined ? undefined : new FileStorage(directory)
+const coord = await joinEnsemble({
+  sessionTimeoutMs: 600_000,
+  crashDelayMs: 0,
+  valueEncoding: 'json',
+  storage,
+  ...options,
+})
+
+const actions: Record<string, () => unknown> = {
+  lock: () => coord.lock('/tool').then(() => 'locked'),
+  'time out': () => coord.lock('/tool', { timeoutMs: 200 }).catch(({ code }) => code),
+  submit: () => void coord.jobs('mails').submit(1),
+  create: () => void coord.create('/a'),
+  'create in a session': async () => void (await coord.namespace('/').openSession()).create('/b'),
+  'await a submit': () =>
+    coord
+      .jobs('mails')
+      .submit(1)
+      .then(() => 'submitted'),
+  async save() {
+    await coord.create('/up', 1, { mode: 'ephemeral' })
+    return JSON.stringify([`${coord.session.id}`, ...coord.session.password])
+  },
+}
+console.log(await actions[action]?.())
+coord.unref()
