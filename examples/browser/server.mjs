@@ -45,3 +45,10 @@ await serveClients(coord, {
   origins: ports.map((one) => `http://localhost:${one}`),
 })
 server.listen(port, '127.0.0.1', () => console.log(`http://localhost:${port}`))
+
+async function shutDown() {
+  server.close()
+  await coord.close() // the pages move to another process
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

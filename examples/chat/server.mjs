@@ -108,4 +108,5 @@ async function shutDown() {
   await io.close()
   await coord.close()
 }
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void shutDown())
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

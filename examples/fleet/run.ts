@@ -14,8 +14,8 @@ import { Tour } from './runner/tour.ts'
 const timeline = new Timeline()
 const interruption = new AbortController()
 const { signal } = interruption
-process.once('SIGINT', () => interrupt('SIGINT', 130))
-process.once('SIGTERM', () => interrupt('SIGTERM', 143))
+process.on('SIGINT', () => interrupt('SIGINT', 130))
+process.on('SIGTERM', () => interrupt('SIGTERM', 143))
 
 const fleet = await Fleet.create(['orders-1', 'orders-2', 'orders-3'])
 fleet.onUnexpectedEnd = ({ name }, how) => interruption.abort(new Error(`${name} exited unexpectedly: ${how}`))

@@ -21,7 +21,7 @@ interface Config {
 }
 
 const stopping = new AbortController()
-for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stopping.abort())
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopping.abort())
 
 // The member shares this server with the application. The server may listen before the ensemble has formed.
 let routes: Routes | undefined

@@ -10,7 +10,7 @@ import { joinEnsemble } from 'embedded-coord'
 import { type Collected, collectedPath, type Source, sourcesPath } from './model.ts'
 
 const stopping = new AbortController()
-for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stopping.abort())
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopping.abort())
 
 const coord = await joinEnsemble({
   name: requireEnv('NAME'),

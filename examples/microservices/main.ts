@@ -24,7 +24,11 @@ async function shutDown(): Promise<void> {
   server.closeAllConnections()
 }
 
-process.once('SIGTERM', () => void shutDown())
+let stopping: Promise<void> | undefined // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.on(signal, () => {
+    stopping ??= shutDown()
+  })
 
 routes = {
   ...(await { gateway, orders, billing }[name](coord)),

@@ -10,19 +10,23 @@ export async function orders(coord: Client<unknown>): Promise<Routes> {
 
   /** Adds an order to the total of sold items. Resolves with false if the order was already recorded. */
   const record = ({ id, items }: Order): Promise<boolean> =>
-    own.withLock('/lock', async (lock) => {
-      if (await own.exists(`/sold/${id}`)) return false
-      if (!(await own.exists('/sold'))) await own.create('/sold', 0)
-      const { data: sold = 0 } = await own.getData<number>('/sold')
-      await own.multi(
-        [
-          { type: 'create', path: `/sold/${id}`, data: items },
-          { type: 'setData', path: '/sold', data: sold + items },
-        ],
-        { ifHeld: lock }, // The ensemble rejects the write if this process has lost the lock.
-      )
-      return true
-    })
+    own.withLock(
+      '/lock',
+      async (lock) => {
+        if (await own.exists(`/sold/${id}`)) return false
+        if (!(await own.exists('/sold'))) await own.create('/sold', 0)
+        const { data: sold = 0 } = await own.getData<number>('/sold')
+        await own.multi(
+          [
+            { type: 'create', path: `/sold/${id}`, data: items },
+            { type: 'setData', path: '/sold', data: sold + items },
+          ],
+          { ifHeld: lock }, // The ensemble rejects the write if this process has lost the lock.
+        )
+        return true
+      },
+      { timeoutMs: 10_000 }, // Requests would otherwise pile up during an outage.
+    )
 
   return {
     'POST /orders': async (body) => {

@@ -39,7 +39,7 @@ async function stop(): Promise<void> {
   await coord.close()
   process.exit()
 }
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void stop())
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void stop())
 await coord.topic('/stop').subscribe(() => void stop())
 
 const processes = await keepProcesses(coord, 3)

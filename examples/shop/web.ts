@@ -43,7 +43,7 @@ export async function serveShop(coord: Coord<unknown>, { port, mails, processes 
     'GET /processes': processes,
     'POST /stop': () => {
       // Delay the shutdown until the response has been sent.
-      setTimeout(() => void coord.topic('/stop').publish({}), 100)
+      setTimeout(() => void coord.topic('/stop').publish({}).catch(console.error), 100)
       return 'all processes stop'
     },
   }

@@ -11,6 +11,7 @@ import { joinEnsemble } from 'embedded-coord'
 // In production, use a persistent directory such as /var/lib/visits/coord.
 const share = process.env['COORD_DIR'] ?? join(tmpdir(), 'embedded-coord-workers')
 const coord = await joinEnsemble({ share })
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void coord.close().then(() => process.exit()))
 const visits = coord.counter('/visits')
 
 if (cluster.isPrimary) {

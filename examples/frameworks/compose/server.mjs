@@ -13,4 +13,4 @@ coord.singleton('mailer', (term) => {
   const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer))
 })
-process.once('SIGTERM', () => coord.close())
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => coord.close())

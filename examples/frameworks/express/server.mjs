@@ -16,4 +16,9 @@ app.get('/ready', (_request, response) => response.sendStatus(coord.state === 'c
 app.get('/', async (_request, response) => response.json({ visits: await coord.counter('/visits').add(1) }))
 
 server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1')
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close(() => coord.close()))
+async function shutDown() {
+  await new Promise((resolve) => server.close(resolve))
+  await coord.close()
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

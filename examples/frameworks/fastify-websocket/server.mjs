@@ -38,5 +38,6 @@ app.register(async (chat) => {
     visitor.on('close', () => visitors.delete(visitor))
   })
 })
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => app.close())
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= app.close()))
 await app.listen({ port: Number(process.env.PORT ?? 3000), host: '127.0.0.1' })

@@ -11,8 +11,10 @@ server.addService(Greeter.service, {
 const port = await promisify(server.bindAsync).call(server, '127.0.0.1:0', ServerCredentials.createInsecure())
 const registration = await coord.services.register('greeter', { address: '127.0.0.1', port })
 
-process.once('SIGTERM', async () => {
+async function shutDown() {
   await registration.drain({ graceMs: 1000, timeoutMs: 3000 })
   await promisify(server.tryShutdown).call(server)
   await coord.close()
-})
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

@@ -1,5 +1,6 @@
 // The pod of ../kubernetes-deployment, with an archive in PostgreSQL. See README.md.
 import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import { kubernetesLease } from 'embedded-coord/adapters/bootstrap-kubernetes'
 import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
@@ -38,11 +39,12 @@ const server = createServer(async (request, response) => {
 
 // Requests keep arriving until every Kubernetes node has learned that this pod is terminating.
 const drainMs = 5000
-process.once('SIGTERM', () => {
-  setTimeout(async () => {
-    server.close()
-    // End the pool last, because the member uploads its remaining writes while it closes.
-    await coord.close({ timeoutMs: 5000 })
-    await pool.end()
-  }, drainMs)
-})
+async function shutDown() {
+  await sleep(drainMs)
+  server.close()
+  // End the pool last, because the member uploads its remaining writes while it closes.
+  await coord.close({ timeoutMs: 5000 })
+  await pool.end()
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

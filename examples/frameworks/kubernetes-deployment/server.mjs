@@ -1,5 +1,6 @@
 // One pod of the Deployment in orders.yaml. For local development, set COORD_STANDALONE=1.
 import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import { kubernetesLease } from 'embedded-coord/adapters/bootstrap-kubernetes'
 import { health } from 'embedded-coord/adapters/metrics'
@@ -31,10 +32,11 @@ const server = createServer(async (request, response) => {
 
 // Requests keep arriving until every Kubernetes node has learned that this pod is terminating.
 const drainMs = 5000
-process.once('SIGTERM', () => {
-  setTimeout(() => {
-    server.close()
-    // Do not wait for open HTTP connections: the member must hand over its vote before the pod is killed.
-    coord.close()
-  }, drainMs)
-})
+async function shutDown() {
+  await sleep(drainMs)
+  server.close()
+  // Do not wait for open HTTP connections: the member must hand over its vote before the pod is killed.
+  await coord.close()
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

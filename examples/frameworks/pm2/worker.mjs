@@ -9,4 +9,4 @@ coord.singleton('mailer', (term) => {
   const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)
   term.signal.addEventListener('abort', () => clearInterval(timer)) // before another process takes over
 })
-process.once('SIGINT', () => coord.close().then(() => process.exit()))
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => coord.close().then(() => process.exit()))

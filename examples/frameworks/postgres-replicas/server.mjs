@@ -41,9 +41,11 @@ const server = createServer(async (request, response) => {
   }
 }).listen(Number(port), httpHost)
 
-process.once('SIGTERM', async () => {
+async function shutDown() {
   server.close()
   // End the pool last, because the member uses the lease while it closes.
   await coord.close()
   await pool.end()
-})
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

@@ -16,8 +16,10 @@ const timer = setInterval(
   Number(process.env.INTERVAL_MS ?? 500),
 )
 
-process.once('SIGTERM', async () => {
+async function shutDown() {
   clearInterval(timer)
   await pool.close()
   await coord.close()
-})
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))

@@ -7,8 +7,10 @@ const server = createServer((_request, response) => setTimeout(() => response.en
 await once(server.listen(0, '127.0.0.1'), 'listening')
 const registration = await coord.services.register('web', { url: `http://127.0.0.1:${server.address().port}` })
 
-process.once('SIGTERM', async () => {
+async function shutDown() {
   await registration.drain({ graceMs: 1000, timeoutMs: 3000 })
   await once(server.close(), 'close')
   await coord.close()
-})
+}
+let stopping // a signal can arrive twice
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= shutDown()))
