@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { textOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -8,7 +8,7 @@ import { installExample } from '../../support/install.ts'
 import { requireProgram } from '../../support/requirements.ts'
 import { Server } from '../tarball/scripts.ts'
 
-const page = textOf('docs/operations/systemd.md') + textOf('docs/operations/tls.md')
+const page = textOf('docs/operations/production.md') + textOf('docs/operations/systemd.md')
 
 /** Returns the documented shell commands that begin with `start`. */
 const commandsOf = (start: string): string[] =>
@@ -36,13 +36,13 @@ describe('the three-machine example', () => {
   })
 
   const here = (text: string): string => text.replaceAll('10.0.0.', '127.0.0.').replaceAll('7400', `${memberPort}`)
-  const directoryOf = (machine: number): string => join(folder, `machine-${machine}`)
+  const directoryOf = (machine: number): string => join(folder, `orders-${machine}`)
 
   /** Adapts the text of a documented file for one of the simulated machines. */
   function asOn(machine: number, text: string): string {
     return here(text)
       .replaceAll('orders-1', `orders-${machine}`)
-      .replaceAll(/(COORD_HOST=|IP:)127\.0\.0\.5/g, `$1127.0.0.${machine + 4}`)
+      .replaceAll('COORD_HOST=127.0.0.5', `COORD_HOST=127.0.0.${machine + 4}`)
       .replaceAll('/etc/orders', directoryOf(machine))
       .replaceAll('/var/backups', folder)
   }
@@ -54,9 +54,9 @@ describe('the three-machine example', () => {
     return Object.fromEntries(lines.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]))
   }
 
-  function run(machine: number, command: string, cwd: string = folder): string {
+  function run(machine: number, command: string): string {
     return execFileSync('sh', ['-ec', asOn(machine, command)], {
-      cwd,
+      cwd: folder,
       env: { ...process.env, ...variablesOf(machine) },
       encoding: 'utf8',
       stdio: 'pipe',
@@ -70,12 +70,11 @@ describe('the three-machine example', () => {
   }
 
   it('runs with the documented certificates, and its status, backup and upgrade commands work', async () => {
-    const [authority = '', certificate = ''] = commandsOf('openssl')
+    const [authority = ''] = commandsOf('openssl')
+    const [certify = ''] = /^certify\(\) \{$.*?^\}$/ms.exec(page) ?? []
     run(1, authority)
     for (const machine of [1, 2, 3]) {
-      const directory = directoryOf(machine)
-      mkdirSync(directory)
-      run(machine, `cp ../ca.crt ../ca.key . && ${certificate}`, directory)
+      run(machine, `${certify}\ncertify "$COORD_NAME" "$COORD_HOST"`)
       servers[machine] = start(machine)
     }
     for (const machine of [1, 2, 3]) await servers[machine]?.get('/ready')
