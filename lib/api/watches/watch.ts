@@ -22,7 +22,7 @@ import {
 
 /**
  * An event from `watch()`. With `includeData`, `created` and `changed` events have `data`, or `error` if the data
- * cannot be decoded. `gap` means that events were lost and a new snapshot follows. `synced` ends a snapshot.
+ * cannot be decoded. `gap` means that events were lost and the nodes are listed again. `synced` ends a listing.
  */
 export type StreamedEvent<V = AnyValue> =
   | {
@@ -99,7 +99,8 @@ interface WatchParts<V> {
  * An ordered stream of changes, consumed with `for await (const event of coord.watch('/config'))`.
  *
  * The member buffers events until the loop requests them. If the buffer overflows, the stream yields `gap`, then
- * `created` for each existing node, then `synced`. Any node that is missing from this snapshot has been deleted.
+ * `created` for each existing node, then `synced`. This listing is not a consistent snapshot: a node that is missing
+ * from it has been deleted, or was created meanwhile and is reported after `synced`.
  */
 export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<V>>, AsyncDisposable {
   readonly #parts: WatchParts<V>
