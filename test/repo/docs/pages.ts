@@ -21,6 +21,13 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
     'test/interop/bootstrap-lease/README.md',
     'test/behaviour/semantics/README.md',
     'test/interop/ecosystem/README.md',
+    'test/interop/systems/README.md',
+    'test/integration/README.md',
+    'test/simulation/core/README.md',
+    'test/simulation/core/scenarios/README.md',
+    'test/simulation/mutants/README.md',
+    'test/simulation/search/README.md',
+    'test/simulation/world/README.md',
     'benchmarks/README.md',
   )
   .filter((name) => name.endsWith('.md') && existsSync(join(root, name)))

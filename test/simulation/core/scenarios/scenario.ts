@@ -6,7 +6,7 @@
 export interface Scenario {
   /** The upstream report of the bug, if any. */
   readonly origin?: string
-  /** The ids of the faults in test/README.md that the scenario covers, such as 'MB7, MB13'. */
+  /** The ids of the faults in this folder's README.md that the scenario covers, such as 'MB7, MB13'. */
   readonly shows?: string
   /** The behaviour that the scenario verifies. */
   readonly title: string
