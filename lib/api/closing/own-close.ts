@@ -13,7 +13,10 @@ import { currentScope, inScope, type ScopedRun } from '../work-scope.ts'
 
 /** How long a call waits for its own run if closing has no grace period. */
 export const ownRunWaitMs = 10_000
-/** How long the caller waits for the writes that make an exit harmless. They may still commit afterwards. */
+/**
+ * The longest that a run's own `close()` waits for the writes that keep an exit from counting as a failed attempt.
+ * Slower writes may still commit afterwards.
+ */
 export const handBackMsMax = 500
 
 /** A handle that lists the work for which its `close()` waits. */

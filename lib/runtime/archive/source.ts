@@ -1,4 +1,4 @@
-/** Relates a member's core to the place in the archive to which its log belongs. */
+/** Finds the series, directory and keys under which a member's log is archived. */
 import { epochOf } from '../../base/zxid.ts'
 import type { ArchiveMark, LeaseRecord } from '../../core/lease/record.ts'
 import type { Peer } from '../../core/peer.ts'

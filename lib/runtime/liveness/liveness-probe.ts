@@ -15,7 +15,7 @@ export interface LivenessProbe {
    * Returns undefined if the platform does not support liveness detection.
    */
   own(crashDelayMs: number): string | undefined
-  /** Releases the process run id (incarnation) that `own` returned. No session may refer to the id afterwards. */
+  /** Ends one use of the incarnation that `own` returned. Call it only when no session refers to that incarnation. */
   leave(): void
   /** Returns how long the process's sessions stay open after the process has died, in milliseconds. */
   crashDelayMsOf(incarnation: string): number

@@ -62,7 +62,7 @@ describe('a damaged archive @slow', () => {
   describe('without a lease record', () => {
     for (const kind of ['part', 'head'])
       for (const series of [1, 2])
-        it(`waits for the missing ${kind} of the last of ${series} series`, async () => {
+        it(`starts only once the newest snapshot's missing ${kind} is put back (${series} series)`, async () => {
           await using replicas = new ArchivedReplicas()
           for (let count = 1; count <= series; count += 1) {
             await writeAndClose(replicas, `/${count}`)

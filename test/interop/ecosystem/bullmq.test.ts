@@ -193,7 +193,7 @@ describe('BullMQ', () => {
     assert.deepEqual(await orderOf(1), [1])
   })
 
-  it('`upsertJobScheduler`', async () => {
+  it('`upsertJobScheduler` adds a job at each time of a cron pattern', async () => {
     work(({ data }) => note(data))
     await queue.upsertJobScheduler('each second', { pattern: '* * * * * *' }, { data: 1 })
     assert.deepEqual((await orderOf(2)).slice(0, 2), [1, 1])

@@ -136,7 +136,7 @@ describe('PeerLinks', () => {
     assert.match(a.warnings.join(), /a message of 838\d+ bytes exceeds the limit of 8388600 bytes, so it was not sent/)
   })
 
-  test('cuts a reason that the peer would reject for its length', async (around) => {
+  test('truncates the reason in a membership reply to the length that the peer accepts', async (around) => {
     const [a, b] = await around.beginLinked()
     a.links.send(
       'b' as MemberId,
