@@ -1,4 +1,4 @@
-/** Checks that a built copy of the Next.js example finishes a request and a job after SIGTERM. */
+/** Checks that a built copy of the Next.js example finishes a request and a job after a repeated SIGTERM. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
@@ -20,9 +20,10 @@ export async function checkNextShutdown(folder: string): Promise<void> {
     await once(slow, 'continue')
     const stopped = server.stop()
     await sleep(300)
+    const stoppedAgain = server.stop()
     const [response] = (await once(slow.end('{"to":"bob"}'), 'response')) as [IncomingMessage]
     assert.equal(response.resume().statusCode, 200)
-    await stopped
+    await Promise.all([stopped, stoppedAgain])
     assert.match(server.output, /sent to ann/)
   } finally {
     server.kill()
