@@ -11,8 +11,12 @@
 full_groups='comparison world core simulation long age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
 full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
-# The gate installs only package versions that were published before this date. Advance it with each release.
-gate_packages_before=2026-12-30
+# These groups test other libraries, so they cannot block a release.
+nightly_groups='other-libraries'
+gate_parts='gate-unit gate-simulation gate-processes'
+
+# The first seed of the full run. The nightly run draws a new one.
+release_seed=900000
 
 tests='npx tsx test/run.ts'
 in_process="$tests --group unit --group behaviour"
@@ -20,29 +24,36 @@ in_process="$tests --group unit --group behaviour"
 steps_of() {
   case $1 in
     gate)
+      for part in $gate_parts; do steps_of "$part"; done
+      ;;
+    gate-unit)
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
+      simulated npm run test:slow -- --jobs 1
+      simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
+      ;;
+    gate-simulation)
       # The full run covers everything that these steps skip.
-      simulated npm run test:slow -- --jobs 1 --skip ensembles/archive
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
         --skip deleted-at-random --skip slow-links
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
+      simulated npm run test:simulation -- --jobs 1 growth/ --grep @sample
       simulated npm run compare -- --sample
       simulated npm run world -- --start 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
-      simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       simulated npm run world -- --start 1 --scenario ownCloses --seeds 1
       simulated npm run sim -- --start 1 --seeds 10
-      simulated npm run test:simulation -- --jobs 1 pooled-blocks foreign-nodes --grep @sample
       simulated npm run world -- --start 1 --scenario bursts --seeds 1
       simulated npx tsx test/simulation/placement/run.ts 4
-      # The first two skipped files need openssl. The group `integration` runs everything that is skipped here.
+      ;;
+    gate-processes)
+      # The skipped files need openssl. The group `integration` runs them.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
-        --skip container-networks --skip certificate-checks --skip adapters/zookeeper/ --skip adapters/cli/
+        --skip container-networks --skip certificate-checks
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
-        stores-of-releases /upgrade.test crash-handlers adapters/cli/restore
+        stores-of-releases /upgrade.test crash-handlers normal-exits
       real_time npm run test:package -- first-steps doc-examples
       real_time npm start
       ;;
@@ -122,7 +133,12 @@ steps_of() {
       ;;
     ecosystem)
       needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium
-      real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/
+      real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/ \
+        --skip bullmq.test --skip redlock.test --skip rate-limiter-flexible.test
+      ;;
+    other-libraries)
+      needs redis-server
+      real_time npm run test:interop -- bullmq.test redlock.test rate-limiter-flexible.test
       ;;
     stores)
       needs openssl postgresql pgbouncer
@@ -152,6 +168,7 @@ steps_of() {
       needs zookeeper default-jdk-headless libcurator-recipes-java etcd-server redis-server postgresql procps g++
       real_time npm run bench -- --smoke
       real_time npm run bench -- growth --short
+      real_time node benchmarks/width/run.mjs reconnect
       ;;
     docs)
       real_time bash .ci/build-docs

@@ -1,4 +1,5 @@
-# Runs the gate on every supported version of Node.js. The release workflow calls this workflow.
+# Runs the gate's parts in parallel, and the unit tests on the other supported versions of Node.js.
+# The release workflow calls this workflow.
 name: CI
 on:
   push:
@@ -15,7 +16,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
+        node: [24]
+        part: [gate-unit, gate-simulation, gate-processes]
+        include:
+          - { node: 20, part: gate-unit }
+          - { node: 22, part: gate-unit }
+          - { node: 26, part: gate-unit }
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -27,4 +33,6 @@ jobs:
       - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
           node-version: ${{ matrix.node }}
-      - run: bash .ci/run
+      - run: bash .ci/run "$CI_PART"
+        env:
+          CI_PART: ${{ matrix.part }}

@@ -2,7 +2,17 @@
 name: Full run
 on:
   workflow_call:
+    inputs:
+      seed: { type: string }
+      nightly: { type: boolean }
   workflow_dispatch:
+    inputs:
+      groups: { type: string, description: "Groups, separated by spaces (default: all)" }
+      seed: { type: string, description: "START (default: the committed seed)" }
+      nightly: { type: boolean, description: "Use the newest packages, and by default a fresh seed" }
+env:
+  START: ${{ inputs.seed }}
+  NIGHTLY: ${{ inputs.nightly && '1' || '' }}
 permissions:
   contents: read
 jobs:
@@ -16,7 +26,12 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: source .ci/steps.sh && echo "names=$(jq -cR 'split(" ")' <<<"$full_groups")" >>"$GITHUB_OUTPUT"
+        run: |
+          source .ci/steps.sh
+          names=${CI_GROUPS:-$full_groups${NIGHTLY:+ $nightly_groups}}
+          echo "names=$(jq -cR 'split(" ")' <<<"$names")" >>"$GITHUB_OUTPUT"
+        env:
+          CI_GROUPS: ${{ inputs.groups }}
   run:
     name: ${{ matrix.group }}
     needs: groups
