@@ -1,5 +1,6 @@
 // Replaces an example's way of finding its ensemble: it joins the voter of outages.test.ts as an observer instead.
 import { joinEnsemble as join } from 'embedded-coord'
+import { memoryStorage } from 'embedded-coord/testing'
 
 export * from 'embedded-coord'
 export const kubernetesLease = () => undefined
@@ -12,6 +13,7 @@ export async function joinEnsemble({ valueEncoding }) {
     peers: [process.env.PEERS],
     listen: { port: 0 },
     role: 'observer',
+    storage: memoryStorage(),
     requestTimeoutMs: 3000,
   })
   const close = coord.close.bind(coord)
