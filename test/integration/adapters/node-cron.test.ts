@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { mock } from 'node:test'
 import cron, { type ScheduledTask, type TaskContext } from 'node-cron'
 import { runCoordinator } from '../../../adapters/node-cron/index.ts'
@@ -138,7 +139,8 @@ describe("node-cron's syntax and behaviour, compared with coord.schedule", () =>
   it('`1,LW` is the first day of a month and its last weekday', () => {
     const [theirs, here] = nextTimes('0 9 1,LW * *', newYear)
     assert.match(theirs, /^2026-01-01T09:00,2026-01-30T09:00/)
-    assert.equal(here, 'refused')
+    const { version } = JSON.parse(readFileSync('node_modules/croner/package.json', 'utf8'))
+    assert.equal(here, /^11\.[01]\./.test(version) ? 'refused' : theirs)
   })
 
   it('an impossible date is rejected', () => {
