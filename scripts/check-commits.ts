@@ -6,7 +6,9 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { violationOf } from './commit-subject.ts'
 
 if (spawnSync('git', ['rev-parse', '--verify', 'origin/main']).status === 0) {
-  const log = execFileSync('git', ['log', '--no-merges', '--format=%an%x09%s', 'origin/main..HEAD'], { encoding: 'utf8' })
+  const log = execFileSync('git', ['log', '--no-merges', '--format=%an%x09%s', 'origin/main..HEAD'], {
+    encoding: 'utf8',
+  })
   for (const [, author, subject = ''] of log.matchAll(/^(.*?)\t(.*)$/gm)) {
     // The length of Dependabot's subjects cannot be configured.
     const violation = author === 'dependabot[bot]' ? undefined : violationOf(subject)

@@ -54,8 +54,7 @@ function documentedArguments(name: string, source: 'Git' | 'a tarball'): string[
 
 function documentedSettings(file: string): string {
   return (
-    guide.split(`\n# ${file}\n`)[1]?.split('```')[0] ??
-    assert.fail(`docs/guides/installing.md does not show ${file}`)
+    guide.split(`\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`docs/guides/installing.md does not show ${file}`)
   )
 }
 
@@ -128,7 +127,8 @@ describe('installing the package as the guide describes', () => {
           text.replaceAll('/path/to/embedded-coord.tgz', packed()).replaceAll('/path/to/embedded-coord', repository)
         writeFileSync(application.at('package.json'), '{ "private": true }')
         // The README's installation must work without settings.
-        if (settingsFile && (major === undefined || source === 'Git')) writeFileSync(application.at(settingsFile), withPaths(documentedSettings(settingsFile)))
+        if (settingsFile && (major === undefined || source === 'Git'))
+          writeFileSync(application.at(settingsFile), withPaths(documentedSettings(settingsFile)))
 
         const command = join(tools as string, 'node_modules', executable)
         // Yarn has a default registry of its own, and Yarn 4 rejects the variables of Yarn 1.
