@@ -68,7 +68,7 @@ export function submitUnbatched(
     context,
     submitting.limiter,
     () =>
-      retryAcrossSessions(context, async (session) => {
+      retryAcrossSessions(context, signal, async (session) => {
         await requireRoom(context, session, paths, submitting)
         return attempt(session)
       }),

@@ -225,6 +225,13 @@ export const situations: Readonly<Record<string, Situation>> = {
     (a, options) => a.names('/n').bind('k', 'v', options),
     async (b) => (await b.names('/n').resolve('k')) === 'v',
   ),
+  'names.rebind': after(
+    (a) => a.names('/n').bind('k', 'u'),
+    writing(
+      (a, options) => a.names('/n').rebind('k', 'v', { ...options, from: 'u' }),
+      async (b) => (await b.names('/n').resolve('k')) === 'v',
+    ),
+  ),
   'ids.next': writing(
     (a, options) => a.names('/n').ids().next(options),
     async (b) => (await b.names('/n').ids().next()) > 1,
@@ -232,6 +239,11 @@ export const situations: Readonly<Record<string, Situation>> = {
   'keyValue.add': writing(
     (a, options) => a.keyValue('s').add('k', 1, options),
     async (b) => (await b.keyValue('s').get('k')) ?? 0,
+  ),
+  'cache.set': writing(
+    (_, options, cache) => cache.set(1, options),
+    async (b) => (await (await b.cache('/c')).revisions()).length,
+    (a: Client) => a.cache('/c'),
   ),
   'jobs.submit': writing(
     (a, options) => jobsOf(a).submit(1, options),
@@ -359,24 +371,30 @@ export const situations: Readonly<Record<string, Situation>> = {
   'task.finished': awaiting(tasksOf),
   schedule: async ({ a, b, callback, sleep, expect, fault }) => {
     await sleep(1960 - (b.recipeContext().clock.wallNow() % 1000))
+    let isClosing = false
     const fired = new Set<number>()
     const fire = ({ scheduledAt, held }: Firing): void => {
       expect(!fired.has(+scheduledAt), 'a firing starts twice')
       expect(
-        held || allowed('abortedFiring', fault.closes || fault.rival || fault.losesSession),
+        held || allowed('abortedFiring', fault.closes || isClosing || fault.losesSession),
         'a firing starts aborted',
       )
       fired.add(+scheduledAt)
     }
     let schedule: Schedule
+    const end = async (): Promise<void> => {
+      isClosing = true
+      await schedule.close()
+      isClosing = false
+    }
     return {
       stores: true,
       call: () => {
         schedule = a.schedule('s', { everyMs: 1000 }, callback(fire)).on('fired', callback(nothing))
         return sleep(48)
       },
-      rivals: { close: () => schedule.close() },
-      end: () => schedule.close(),
+      rivals: { close: end },
+      end,
       check: () => new Promise((done) => b.schedule('s', { everyMs: 1000 }, (firing) => done(fire(firing)))),
     }
   },
