@@ -6,6 +6,7 @@ const library = new URL('../../../lib/', import.meta.url).href
 export class WorkCounter {
   readonly #inspector = new Session()
 
+  /** Call it before the library runs. Functions that have already run may not be counted. */
   async start(): Promise<void> {
     this.#inspector.connect()
     await this.#inspector.post('Profiler.enable')

@@ -5,6 +5,27 @@ import { longQueueMin } from '../../../../lib/recipes/locks/wait-queue-order.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 describe('a long wait queue', () => {
+  it('is cleaned up with a few listings when a burst of calls aborts before the first reply', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.lock('/stock'))
+    const { session } = coord.recipeContext()
+    const getChildren = session.getChildren.bind(session)
+    let listings = 0
+    session.getChildren = (...call) => {
+      listings += 1
+      return getChildren(...call)
+    }
+    const controller = new AbortController()
+    const calls = Array.from({ length: 100 }, () => coord.lock('/stock', { signal: controller.signal }))
+    controller.abort()
+    await ensemble.until(Promise.allSettled(calls))
+    await ensemble.advance(1000)
+    const stat = await ensemble.until(coord.exists('/stock'))
+    assert.deepEqual([stat?.numChildren, stat?.cversion], [1, 201])
+    assert.ok(listings <= 3, `${listings} listings`)
+  })
+
   for (const shared of [false, true])
     for (const ending of ['release', 'abort'])
       it(`keeps a late ${shared ? 'reader' : 'writer'} behind another session's waiter when the earlier calls ${ending}`, async () => {
