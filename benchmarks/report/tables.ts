@@ -31,14 +31,6 @@ export class Tables {
     return format(this.#required(figure, contenders), figure)
   }
 
-  /** Formats a measured difference. If its samples disagree about the sign, only the noise is reported. */
-  difference(figure: Figure, contenders: readonly string[]): string {
-    const samples = this.#required(figure, contenders)
-    if (!overlap(samples, [0])) return formatWithRange(samples, figure)
-    const noise = Number(Math.max(...samples.map(Math.abs)).toPrecision(2))
-    return `below the noise of ±${format([noise], figure)}`
-  }
-
   /** Like `text`, with the lowest and highest sample. */
   textWithRange(figure: Figure, contenders: readonly string[]): string {
     return formatWithRange(this.#required(figure, contenders), figure)
