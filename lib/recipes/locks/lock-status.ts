@@ -73,7 +73,7 @@ export async function lockStatusIn(context: RecipeContext, path: string, signal?
 
 function statusOf(context: RecipeContext, path: string, limits: ListLimits, signal?: AbortSignal): Promise<LockStatus> {
   const parent = absolutePath(context, path)
-  return retryAcrossSessions(context, async (session) => {
+  return retryAcrossSessions(context, signal, async (session) => {
     for (;;) {
       const { holders: holding, waiting } = await holdersAndWaitersAt(session, parent, limits, signal)
       const holders = await read(context, session, holding, signal)
@@ -103,7 +103,7 @@ export async function requestRelease(
     const { isHeld, holders } = await statusOf(context, path, onlyHolders, signal)
     return isHeld ? holders : undefined
   }
-  const holders = (await retryAcrossSessions(context, (session) => findNow(session, holdersNow, signal))) ?? []
+  const holders = (await retryAcrossSessions(context, signal, (session) => findNow(session, holdersNow, signal))) ?? []
   const requests = Promise.all(holders.map((holder) => requestReleaseFrom(context, holder, request, signal)))
   const requested = await (holders.length > 1 ? requests.catch(throwAfterEffect) : requests)
   return holders.filter((_, index) => requested[index])
@@ -122,7 +122,7 @@ export async function requestReleaseFrom(
   const path = absolutePath(context, holder.path)
   const addRequest = ({ data, stat }: NodeContent): Uint8Array | undefined =>
     stat.czxid === holder.token ? withRequest(nameOf(path), data, request) : undefined
-  const requested = retryAcrossSessions(context, (session) => rewrite(session, path, addRequest, signal))
+  const requested = retryAcrossSessions(context, signal, (session) => rewrite(session, path, addRequest, signal))
   return (await requested.catch(ignoring('COORD_NO_NODE'))) ?? false
 }
 
