@@ -8,7 +8,7 @@
 #
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
-full_groups='comparison world core simulation long age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
+full_groups='comparison world core simulation long interruptions age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
 full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
 
 # These groups test other libraries, so they cannot block a release.
@@ -88,8 +88,12 @@ steps_of() {
       needs prometheus
       simulated npm run test:simulation -- --jobs 1 long/ --skip long/file-storage --skip long/crash-boundaries
       simulated npm run test:simulation -- --jobs 1 long/file-storage long/crash-boundaries
-      simulated npm run test:simulation -- --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling
+      simulated npm run test:simulation -- --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling \
+        --skip aborted-calls
       simulated npm run test:simulation -- simulation/limits/
+      ;;
+    interruptions)
+      for mode in remote embedded; do simulated npm run test:simulation -- growth/aborted-calls --grep "@full.$mode"; done
       ;;
     age)
       simulated npm run test:simulation -- --jobs 1 growth/repetitions

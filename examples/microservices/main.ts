@@ -24,10 +24,11 @@ async function shutDown(): Promise<void> {
   server.closeAllConnections()
 }
 
-let stopping: Promise<void> | undefined // a signal can arrive twice
+let isStopping = false // a signal can arrive twice
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.on(signal, () => {
-    stopping ??= shutDown()
+    if (!isStopping) void shutDown()
+    isStopping = true
   })
 
 routes = {
