@@ -324,8 +324,15 @@ describe('a member that receives unauthenticated connections', () => {
   }
 
   test('keeps serving despite malformed requests, handshakes and frames', async (world) => {
+    // Both timeouts are longer than the wait in `closed`, so only the tested checks can close a connection.
+    const { handshakeTimeoutMs } = defaultLimits.link
+    defaultLimits.link.handshakeTimeoutMs = 60_000
+    world.defer(() => Object.assign(defaultLimits.link, { handshakeTimeoutMs }))
+    const options = { timing: { syncLimitMs: 60_000 }, sessionTimeoutMs: 600_000 }
     const ports = await freePorts(3)
-    const coords = (await Promise.all(founders(ports).map((each) => world.join(each)))) as unknown as Three<Coord>
+    const coords = (await Promise.all(
+      founders(ports, options).map((each) => world.join(each)),
+    )) as unknown as Three<Coord>
     const states: string[] = []
     for (const coord of coords) coord.on('state', (next) => states.push(next))
     await coords[0].create('/count')

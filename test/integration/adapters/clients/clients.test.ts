@@ -7,7 +7,6 @@ import { connect as connectSocket, createServer as createSocketServer } from 'no
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { type ServeClientsOptions, serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
-import { WebSocket } from 'ws'
 import { rejectionOf } from '../../../../adapters/clients/origin.ts'
 import { subprotocol } from '../../../../adapters/clients/web-socket.ts'
 import { warningsOf } from '../../../support/coords.ts'
@@ -264,19 +263,6 @@ describe('serveClients', () => {
     await client.close({ timeoutMs: 1 })
     server.close()
   })
-
-  it('closes a connection whose first message is not a valid handshake message', () =>
-    served({}, async (address) => {
-      for (const data of ['text', Uint8Array.of(1), Uint8Array.of(0xff), new Uint8Array(100_000)]) {
-        const webSocket = new WebSocket(address, [subprotocol])
-        await once(webSocket, 'open')
-        webSocket.on('error', () => {})
-        webSocket.send(data)
-        await once(webSocket, 'close')
-      }
-      await using client = await connect(address)
-      assert.equal(client.state, 'connected')
-    }))
 
   it('responds with an HTTP error to an unknown path or a missing subprotocol', () =>
     served({}, async (address) => {

@@ -11,6 +11,7 @@ import { subprotocol } from '../../../../adapters/clients/web-socket.ts'
 import { encodeValue } from '../../../../lib/remote/protocol/value-bytes.ts'
 import { memoryOf } from '../../../../lib/remote/server/member-memory.ts'
 import { rejectsWithCause } from '../../../support/stalls.ts'
+import { until } from '../../../support/until.ts'
 
 const real = { ...clientLimits }
 
@@ -34,23 +35,39 @@ describe('serveClients with resource limits', () => {
     assert.equal(second.state, 'connected')
   })
 
-  it('closes an unauthenticated connection that stays idle or exceeds the message size limit', async () => {
-    Object.assign(clientLimits, { unauthenticatedMax: 1, greetingTimeoutMs: 200 })
+  it('closes an unauthenticated connection that stays idle', async () => {
+    Object.assign(clientLimits, { greetingTimeoutMs: 200 })
+    await using coord = await joinEnsemble()
+    await using server = await serveClients(coord, { port: 0 })
+    const silent = new WebSocket(server.address, subprotocol).on('error', () => {})
+    await until('the connection closes', () => silent.readyState === WebSocket.CLOSED)
+  })
+
+  it('closes an unauthenticated connection for a newer one, or for an invalid or oversized message', async () => {
+    // No timeout can close a connection during this test.
+    Object.assign(clientLimits, { unauthenticatedMax: 1, greetingTimeoutMs: 3_600_000 })
     await using coord = await joinEnsemble()
     await using server = await serveClients(coord, { port: 0 })
     const silent = new WebSocket(server.address, subprotocol)
     await once(silent, 'open')
     // The new connection evicts the silent connection, so unauthenticated peers cannot lock clients out.
     const next = new WebSocket(server.address, subprotocol)
-    await once(silent, 'close')
-    assert.equal(next.readyState <= WebSocket.OPEN, true)
-    await once(next, 'close')
-    Object.assign(clientLimits, { greetingTimeoutMs: 600_000 })
-    const talker = new WebSocket(server.address, subprotocol)
-    await once(talker, 'open')
-    talker.on('error', () => {})
-    talker.send(new Uint8Array(clientLimits.unauthenticatedBytesMax + 1))
-    await once(talker, 'close')
+    await until(
+      'only the new one is open',
+      () => silent.readyState === WebSocket.CLOSED && next.readyState === WebSocket.OPEN,
+    )
+    for (const data of [
+      'text',
+      Uint8Array.of(1),
+      Uint8Array.of(0xff),
+      new Uint8Array(clientLimits.unauthenticatedBytesMax + 1),
+      new Uint8Array(100_000),
+    ]) {
+      const talker = new WebSocket(server.address, subprotocol).on('error', () => {})
+      await once(talker, 'open')
+      talker.send(data)
+      await until('the connection closes', () => talker.readyState === WebSocket.CLOSED)
+    }
     await using client = await connect(server.address)
     assert.equal(client.state, 'connected')
   })

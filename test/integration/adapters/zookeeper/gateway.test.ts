@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
-import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -21,7 +20,7 @@ import { retryAfterStall } from '../../../support/stalls.ts'
 import { replaced } from '../../../support/system-faults.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { until } from '../../sockets/fixture.ts'
-import { served } from './served.ts'
+import { closed, served, withoutTimeouts } from './served.ts'
 import { bytes, open, ZkClient } from './zk-client.ts'
 
 const superDigest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='
@@ -69,9 +68,6 @@ async function connected(port: number): Promise<ZkClient> {
 }
 
 /** Resolves when the socket has closed. Never rejects. */
-const closed = (socket: Socket): Promise<void> =>
-  socket.destroyed ? Promise.resolve() : new Promise((resolve) => socket.once('close', () => resolve()))
-
 const opening = (timeoutMs = 10_000): Buffer =>
   frame((writer) =>
     connectRequest.write(writer, {
@@ -315,7 +311,9 @@ describe('ZooKeeper gateway session handling', () => {
 })
 
 describe('ZooKeeper gateway with misbehaving clients', () => {
-  test('closes only the offending connection on invalid framing', async ({ port }) => {
+  it('closes only the offending connection on invalid framing', async () => {
+    await using gateway = await served(withoutTimeouts)
+    const { port } = gateway
     await using good = await ZkClient.connect(port)
     const length = (value: number): Buffer => {
       const buffer = Buffer.alloc(4)
@@ -388,7 +386,7 @@ describe('ZooKeeper gateway with misbehaving clients', () => {
   })
 
   it('disconnects clients that exceed the handshake or packet timeout', async () => {
-    await using gateway = await served({ handshakeTimeoutMs: 100, packetTimeoutMs: 100 })
+    await using gateway = await served({ ...withoutTimeouts, handshakeTimeoutMs: 100, packetTimeoutMs: 100 })
     const idle = await rawSocket(gateway.port)
     const slow = await rawSocket(gateway.port)
     const half = await rawSocket(gateway.port)
@@ -408,9 +406,10 @@ describe('ZooKeeper gateway with misbehaving clients', () => {
   })
 
   it('enforces the total connection limit', async () => {
-    await using gateway = await served({ connectionsMax: 2 })
+    await using gateway = await served({ ...withoutTimeouts, connectionsMax: 2 })
     const sockets = [await rawSocket(gateway.port), await rawSocket(gateway.port, '127.0.0.2')]
     await closed(await rawSocket(gateway.port, '127.0.0.3'))
+    assert.ok(sockets.every(({ destroyed }) => !destroyed))
     for (const socket of sockets) socket.destroy()
     await (await connected(gateway.port)).close()
   })
@@ -465,7 +464,7 @@ describe('ZooKeeper gateway with misbehaving clients', () => {
   })
 
   it('disconnects a client that stops reading once the send buffer exceeds its limit', async () => {
-    await using gateway = await served({ bufferedBytesMax: 2_000_000 })
+    await using gateway = await served({ ...withoutTimeouts, bufferedBytesMax: 2_000_000 })
     const path = await gateway.coord.create(`/${'x'.repeat(16_000)}`)
     const socket = await rawSocket(gateway.port)
     socket.pause()

@@ -1,5 +1,7 @@
+import type { Socket } from 'node:net'
 import { type ServeZooKeeperOptions, serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
 import { type Coord, joinEnsemble } from '../../../../lib/index.ts'
+import { until } from '../../../support/until.ts'
 
 export interface Served extends AsyncDisposable {
   readonly coord: Coord
@@ -14,3 +16,15 @@ export async function served(options: Partial<ServeZooKeeperOptions> = {}): Prom
   const { port, adminPort } = gateway
   return { coord, port, adminPort, [Symbol.asyncDispose]: () => gateway.close().then(() => coord.close()) }
 }
+
+const hourMs = 3_600_000
+
+/** With these options, no timeout closes a socket during a test, so only the tested check can. */
+export const withoutTimeouts = {
+  handshakeTimeoutMs: hourMs,
+  packetTimeoutMs: hourMs,
+  sessionTimeoutMinMs: hourMs,
+  sessionTimeoutMaxMs: hourMs,
+}
+
+export const closed = (socket: Socket): Promise<boolean> => until('the socket closes', () => socket.resume().destroyed)

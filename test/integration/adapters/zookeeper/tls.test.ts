@@ -1,22 +1,18 @@
 /** Tests TLS between `connectZooKeeper` and the gateway, including incomplete handshakes. */
 import assert from 'node:assert/strict'
-import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connectZooKeeper, serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
 import { joinEnsemble } from '../../../../lib/index.ts'
 import { rawSocket } from '../../../support/loopback.ts'
 import { memberTls, strangerTls } from '../certificates.ts'
-import { served } from './served.ts'
+import { closed, served, withoutTimeouts } from './served.ts'
 
 const server = { key: memberTls.key, cert: memberTls.cert }
 const { ca } = memberTls
 
-const closed = (socket: Socket): Promise<void> =>
-  socket.destroyed ? Promise.resolve() : new Promise((resolve) => socket.resume().once('close', () => resolve()))
-
 describe('a gateway with TLS', () => {
   it('serves only TLS clients that trust its certificate', async () => {
-    await using gateway = await served({ tls: server })
+    await using gateway = await served({ ...withoutTimeouts, tls: server })
     const address = `127.0.0.1:${gateway.port}`
     await using client = await connectZooKeeper(address, { tls: { ca } })
     await client.create('/over-tls', new Uint8Array([1]))
@@ -57,12 +53,18 @@ describe('a gateway with TLS', () => {
     assert.equal((await client.exists('/mine'))?.ephemeralOwner, id)
   })
 
-  it('counts incomplete handshakes towards the connection limit, and times them out', async () => {
+  it('counts incomplete handshakes towards the connection limit', async () => {
+    await using gateway = await served({ ...withoutTimeouts, tls: server, connectionsPerAddressMax: 3 })
+    const { port } = gateway
+    const halves = [await rawSocket(port), await rawSocket(port), await rawSocket(port)]
+    await closed(await rawSocket(port))
+    assert.ok(halves.every(({ destroyed }) => !destroyed))
+  })
+
+  it('times incomplete handshakes out, which frees their places', async () => {
     await using gateway = await served({ tls: server, connectionsPerAddressMax: 3, handshakeTimeoutMs: 500 })
     const { port } = gateway
     const halves = [await rawSocket(port), await rawSocket(port), await rawSocket(port)]
-    // A fourth connection is closed immediately.
-    await closed(await rawSocket(port))
     await Promise.all(halves.map(closed))
     await using client = await connectZooKeeper(`127.0.0.1:${port}`, { tls: { ca } })
     await client.create('/alive')
@@ -70,7 +72,7 @@ describe('a gateway with TLS', () => {
 
   it('closes even if a handshake is pending', async () => {
     await using coord = await joinEnsemble()
-    const gateway = await serveZooKeeper(coord, { port: 0, tls: server })
+    const gateway = await serveZooKeeper(coord, { ...withoutTimeouts, port: 0, tls: server })
     const half = await rawSocket(gateway.port)
     half.write(Buffer.from([22, 3, 1]))
     await sleep(20)
