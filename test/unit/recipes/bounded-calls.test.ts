@@ -9,8 +9,13 @@ import { setWarningHandler } from '../../../lib/index.ts'
 import type { WaitOptions } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { rows } from '../../support/public-calls.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 
 const nothing = () => {}
+const [seed] = seedsToRun(1)
+
+/** A member's timeout starts when a call arrives. A remote client allows it a tenth more, for its more precise error. */
+const requestLimitMs = process.env['MEMBER'] === 'remote' ? 11_050 : 10_200
 
 /** The calls that wait through an outage. The manual lists each of them by its method name. */
 const waiting = `
@@ -33,7 +38,7 @@ const isShutdown = (name: string): boolean => /\.(?:close|release|resign|return)
 
 /** Makes every call `afterMs` into an outage. Returns how and when each has settled, or undefined if it has not. */
 async function outcomesOf(sessionTimeoutMs: number, afterMs: number, limit?: keyof WaitOptions) {
-  await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json', sessionTimeoutMs })
+  await using ensemble = await createTestEnsemble({ size: 3, seed, valueEncoding: 'json', sessionTimeoutMs })
   const [a, b, c] = ensemble.coords
   const chosen = [...rows].filter(([name]) => limit === undefined || takesLimit(name, limit))
   const opening = chosen.map(async ([name, { open, call }]) => {
@@ -72,7 +77,7 @@ describe('a public method without a quorum @slow', () => {
           if (outcome?.error instanceof TypeError) return `${name} is called wrongly: ${outcome.error.message}`
           if (waiting.includes(name)) return []
           // A remote session that is opening waits longer while its member still claims to have a quorum.
-          const limitMs = name === 'Client.openSession' ? 15_200 : 10_200
+          const limitMs = name === 'Client.openSession' ? 15_200 : requestLimitMs
           if (outcome === undefined || outcome.ms > limitMs)
             return `${name} took ${outcome?.ms ?? 'more than 25000'} ms`
           if (!isShutdown(name)) return []
