@@ -45,6 +45,11 @@ async function start(seed: number) {
     coord,
     tree: coord.namespace('/', { valueEncoding: 'view' }),
     operator: new Operator(random),
+    async restartOne(): Promise<void> {
+      const oldest = applications.shift() as Application
+      oldest.stop()
+      applications.push(startApplication(await ensemble.restart(oldest.coord), scene))
+    },
     async assertSound(): Promise<void> {
       using folder = new TempFolder()
       const verified = coord.exportSnapshot(folder.at('backup')).then(() => verifySnapshot(folder.at('backup')))
@@ -60,6 +65,11 @@ async function start(seed: number) {
     },
   }
 }
+
+const countWorkers = (coord: Coord) =>
+  Promise.all(
+    ['/jobs/a', '/jobs/b', '/tasks'].map(async (root) => (await coord.exists(`${root}/workers`))?.numChildren),
+  )
 
 async function assertRecipesWork(coord: Coord, applications: readonly Application[], scene: Scene): Promise<void> {
   const readers = await Promise.all(applications.map(({ views }) => views))
@@ -78,8 +88,7 @@ async function assertRecipesWork(coord: Coord, applications: readonly Applicatio
   const views = readers.map((read) => read())
   for (const { instances, members, cached } of views) assert.deepEqual([instances, members, cached], [3, 3, 7])
   assert.equal(views.filter(({ isLeader }) => isLeader).length, 1)
-  for (const root of ['/jobs/a', '/jobs/b', '/tasks'])
-    assert.equal((await coord.exists(`${root}/workers`))?.numChildren, 3)
+  assert.deepEqual(await countWorkers(coord), [3, 3, 3])
   for (const jobs of [coord.jobs('a'), coord.jobs('b')])
     assert.deepEqual(
       [...(await jobs.list('waiting')), ...(await jobs.list('running'))].filter(({ id }) => id !== 'repeat'),
@@ -104,23 +113,25 @@ describe('busy recipes', () => {
       scene.isBusy = false
       await ensemble.until(operator.lift(tree))
       await ensemble.advance(15_000)
+      // The remedy of "Failure handling" in the guide on workers.
+      if (operator.hasHiddenInbox && (await ensemble.until(countWorkers(run.coord))).some((count) => count !== 3)) {
+        for (let count = 0; count < 3; count++) await run.restartOne()
+        await ensemble.advance(15_000)
+      }
       await ensemble.until(assertRecipesWork(run.coord, run.applications, scene))
       await run.assertSound()
     })
 
     it(`harm no member if their nodes are overwritten and copied between restarts (seed ${seed})`, async () => {
       await using run = await start(seed)
-      const { ensemble, scene, operator, tree, applications } = run
+      const { ensemble, scene, operator, tree } = run
       for (let step = 1; step <= 60; step++) {
         await ensemble.advance(scene.random.between(0, 60))
         const change = scene.random.chance(0.3)
           ? operator.restrict(tree)
           : operator.corrupt(tree).then((path) => void scene.borrowedPaths.push(path))
         await ensemble.until(change.catch(scene.onError))
-        if (step % 25 !== 0) continue
-        const { coord, stop } = applications.shift() as Application
-        stop()
-        applications.push(startApplication(await ensemble.restart(coord), scene))
+        if (step % 25 === 0) await run.restartOne()
       }
       scene.isBusy = false
       await ensemble.advance(3000)

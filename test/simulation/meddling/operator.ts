@@ -24,6 +24,8 @@ async function subtreeOf(tree: Tree, path: string): Promise<string[]> {
 }
 
 export class Operator {
+  /** Whether `restrict` has made a worker's inbox unreadable, so that the worker can miss its deletion. */
+  hasHiddenInbox = false
   readonly #random: Random
   readonly #limited = new Set<string>()
 
@@ -39,9 +41,9 @@ export class Operator {
     const kind = random.pick(['delete', 'protect', 'limit'])
     if (kind === 'delete') await tree.delete(path, { recursive: true })
     else if (kind === 'protect') {
-      await tree.setAcl(path, [
-        { scheme: 'world', id: 'anyone', permissions: random.pick(['a', 'ra', 'cra', 'dra', 'rwa', 'cdra', 'cdwa']) },
-      ])
+      const permissions = random.pick(['a', 'ra', 'cra', 'dra', 'rwa', 'cdra', 'cdwa'])
+      await tree.setAcl(path, [{ scheme: 'world', id: 'anyone', permissions }])
+      this.hasHiddenInbox ||= /\/inbox\/[^/]+$/.test(path) && !permissions.includes('r')
     } else {
       this.#limited.add(path)
       await tree.setQuota(
