@@ -1,6 +1,6 @@
 /** Helpers for the child processes that tests start. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, type Serializable, spawn } from 'node:child_process'
+import { type ChildProcess, type ForkOptions, fork, type Serializable, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -18,10 +18,35 @@ export async function stop(child: ChildProcess | undefined, signal?: NodeJS.Sign
   if (child !== undefined && isRunning(child)) await kill(child, signal)
 }
 
+/** Starts a Node.js program with an IPC channel and without mocha's flags. It does not outlive the test process. */
+export function startProgram(
+  program: string | URL,
+  args: readonly string[] = [],
+  options: ForkOptions = {},
+): ChildProcess {
+  const child = fork(program, args, {
+    execArgv: String(program).endsWith('.ts') ? ['--import', 'tsx'] : [],
+    ...options,
+  })
+  killOnExit(child)
+  return child
+}
+
+/** Resolves with the child's next IPC message, and rejects if the child ends first. */
+export function nextMessage<T>(child: ChildProcess): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onClose = (): void => reject(new Error(`the process has ended with ${child.exitCode ?? child.signalCode}`))
+    child.once('close', onClose).once('message', (message) => {
+      child.off('close', onClose)
+      resolve(message as T)
+    })
+  })
+}
+
 /** Sends an IPC message and resolves with the child's next message. */
 export async function ask<T>(child: ChildProcess, message: Serializable): Promise<T> {
   child.send(message)
-  return (await once(child, 'message'))[0]
+  return await nextMessage(child)
 }
 
 /** Collects a child's stdout and stderr. Returns a function that yields the output so far. */

@@ -1,9 +1,9 @@
 /** Real processes with small heaps survive a full memory budget, a restart and the removal of their data. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { built } from '../../support/bundle.ts'
-import { ask, Children, kill } from '../../support/children.ts'
+import { ask, Children, kill, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import type { Commands } from '../processes/backlog-member.ts'
@@ -14,7 +14,10 @@ const containerEnv = { ...process.env, NODE_OPTIONS: '--max-semi-space-size=1' }
 
 async function start(heapMiB: number, options: object, directory: string, env = process.env): Promise<ChildProcess> {
   const program = await built('test/integration/processes/backlog-member.ts')
-  return fork(program, [JSON.stringify(options), directory], { env, execArgv: [`--max-old-space-size=${heapMiB}`] })
+  return startProgram(program, [JSON.stringify(options), directory], {
+    env,
+    execArgv: [`--max-old-space-size=${heapMiB}`],
+  })
 }
 
 async function run<K extends keyof Commands>(child: ChildProcess, name: K): Promise<Awaited<ReturnType<Commands[K]>>> {

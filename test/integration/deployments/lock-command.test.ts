@@ -1,11 +1,11 @@
 /** `embedded-coord lock PATH -- COMMAND`: the lock is released only when no process of the command is left. */
 import assert from 'node:assert/strict'
-import { execFileSync, fork } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { Children } from '../../support/children.ts'
+import { Children, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireNamespaces, requireProgram } from '../../support/requirements.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
@@ -121,7 +121,7 @@ describe('embedded-coord lock', () => {
     const ports = await freePorts(2)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     await using children = new Children()
-    const other = children.add(fork('test/integration/processes/app.ts', { execArgv: ['--import', 'tsx'] }))
+    const other = children.add(startProgram('test/integration/processes/app.ts'))
     other.send({ type: 'join', name: 'b', port: ports[1], peers })
     await using coord = await joinEnsemble({ name: 'a', peers, listen: { port: ports[0] as number } })
     await coord.lock(path)

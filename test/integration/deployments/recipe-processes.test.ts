@@ -1,8 +1,8 @@
 /** Real processes contend for a lock while one holder is stopped and another blocks its event loop. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { built } from '../../support/bundle.ts'
-import { Children } from '../../support/children.ts'
+import { Children, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import type { Contending, Term } from '../processes/contender.ts'
 import { until } from '../sockets/fixture.ts'
@@ -20,7 +20,7 @@ describe('a lock contended by eight processes', () => {
     let staying = false
     await using all = new Children()
     const children = names.map((name, index): ChildProcess => {
-      const child = all.add(fork(script, { execArgv: [] }))
+      const child = all.add(startProgram(script))
       child.on('message', (message: { term?: Term; failed?: string; staying?: string }) => {
         if (message.term !== undefined) terms.push(message.term)
         if (message.failed !== undefined) failures.push(message.failed)

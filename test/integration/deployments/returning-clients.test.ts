@@ -3,9 +3,9 @@
  * matching open file limit (`ulimit -n`) and is slow because the clients run on the same machine.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { built } from '../../support/bundle.ts'
-import { ask, Children, kill } from '../../support/children.ts'
+import { ask, Children, kill, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import type { AppTask } from './returning-app.ts'
@@ -21,7 +21,7 @@ describe(`${count} clients of a member that restarts`, () => {
       using dir = new TempFolder()
       await using children = new Children()
       const start = async (task: AppTask): Promise<ChildProcess> => {
-        const child = children.add(fork(script, { execArgv: [], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] }))
+        const child = children.add(startProgram(script))
         await ask(child, task)
         return child
       }

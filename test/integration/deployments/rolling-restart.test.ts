@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { joinEnsemble } from 'embedded-coord'
 import { built } from '../../support/bundle.ts'
+import { startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 
 const script = await built('test/integration/processes/web-app.ts')
@@ -66,7 +67,7 @@ describe('a rolling restart of three web applications under load', () => {
   for (const order of ['server-first', 'coord-first']) {
     it(`loses no requests when the shutdown order is "${order.replace('-', ' ')}"`, async () => {
       const ports = await freePorts(3)
-      const start = (port: number): ChildProcess => fork(script, [order, `${port}`, ports.join()], { execArgv: [] })
+      const start = (port: number): ChildProcess => startProgram(script, [order, `${port}`, ports.join()])
       const apps = ports.map(start)
       const load = new Load(ports)
       const reached = new Set<string>()

@@ -1,13 +1,13 @@
 /** Three processes rotate their secret, certificates and CA under write load. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { renameSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import type { TlsOptions } from '../../../adapters/transport-websocket/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { built } from '../../support/bundle.ts'
-import { Children } from '../../support/children.ts'
+import { Children, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { memberTls, renewedTls } from '../adapters/certificates.ts'
@@ -29,7 +29,7 @@ class RotatingMember {
   }
 
   async start(secret: RotatingOptions['secret']): Promise<void> {
-    this.#process = this.#children.add(fork(script, [JSON.stringify({ ...this.#given, secret })], { execArgv: [] }))
+    this.#process = this.#children.add(startProgram(script, [JSON.stringify({ ...this.#given, secret })]))
     assert.equal(await this.#next(), 'ready')
   }
 

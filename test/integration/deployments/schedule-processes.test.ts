@@ -1,9 +1,9 @@
 /** A schedule in real processes, whose leader is repeatedly killed close to the firing times. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { built } from '../../support/bundle.ts'
-import { Children, kill } from '../../support/children.ts'
+import { Children, kill, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { until } from '../../support/until.ts'
 import type { Began, Scheduling } from '../processes/scheduling.ts'
@@ -31,7 +31,7 @@ describe('a schedule shared by three processes', () => {
     }
     const start = (index: number): ChildProcess => {
       const name = names[index] as string
-      const child = all.add(fork(script, { execArgv: ['--import', limitedClock] }))
+      const child = all.add(startProgram(script, [], { execArgv: ['--import', limitedClock] }))
       child.on('message', (message: { began?: Began; failed?: string; joined?: string }) => {
         if (message.began !== undefined) onBegan(message.began)
         if (message.failed !== undefined) failures.push(message.failed)

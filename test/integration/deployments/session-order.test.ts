@@ -3,9 +3,8 @@
  * closed, killed, paused and cut off. The clients and the rules are those of test/simulation/session-order.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
-import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '../../../lib/testing/random.ts'
 import { lastRelease } from '../../released/build.ts'
@@ -19,9 +18,9 @@ import {
   sessionTimeoutMsOf,
 } from '../../simulation/session-order/workload.ts'
 import { built } from '../../support/bundle.ts'
-import { Children, kill } from '../../support/children.ts'
+import { Children, kill, nextMessage, startProgram } from '../../support/children.ts'
+import { FaultyProxy } from '../../support/faulty-proxy.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { listenOn } from '../../support/loopback.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import type { AppOptions, Command } from './session-order-app.ts'
@@ -37,61 +36,17 @@ interface Deployment extends Scenario {
 const program = await built('test/integration/deployments/session-order-app.ts')
 const slots = [0, 1, 2] as const
 
-/** A TCP proxy that can discard the server's bytes, and then break its connections. */
-class LossyProxy implements AsyncDisposable {
-  url = ''
-  readonly #sockets = new Set<Socket>()
-  readonly #server
-  #state: 'open' | 'discarding' | 'refusing' = 'open'
-
-  private constructor(port: number) {
-    this.#server = createServer({ noDelay: true }, (near) => {
-      if (this.#state === 'refusing') return void near.destroy()
-      const far = connect({ port, host: '127.0.0.1', noDelay: true })
-      for (const socket of [near, far]) {
-        this.#sockets.add(socket)
-        socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket))
-      }
-      near.on('data', (bytes) => far.write(bytes)).on('close', () => far.destroy())
-      far.on('data', (bytes) => this.#state === 'discarding' || near.write(bytes)).on('close', () => near.end())
-    })
-  }
-
-  static async to(port: number): Promise<LossyProxy> {
-    const proxy = new LossyProxy(port)
-    proxy.url = `ws://127.0.0.1:${await listenOn(proxy.#server)}`
-    return proxy
-  }
-
-  get isUsed(): boolean {
-    return this.#sockets.size > 0
-  }
-
-  async cut(discardMs: number): Promise<void> {
-    this.#state = 'discarding'
-    await sleep(discardMs)
-    this.#state = 'refusing'
-    for (const socket of this.#sockets) socket.destroy()
-    await sleep(400)
-    this.#state = 'open'
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const socket of this.#sockets) socket.destroy()
-    await new Promise((resolve) => this.#server.close(resolve))
-  }
+/** Discards the server's bytes, and then breaks the connections. */
+async function cut(proxy: FaultyProxy, discardMs: number): Promise<void> {
+  proxy.set('discard', 'replies')
+  await sleep(discardMs)
+  proxy.isRefusing = true
+  proxy.reset()
+  await sleep(400)
+  proxy.isRefusing = false
 }
 
-/** Resolves with the child's next answer, and rejects if the child exits first. */
-function answerOf<T>(child: ChildProcess): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onExit = (code: number | null): void => reject(new Error(`a process has exited with ${code}`))
-    child.once('exit', onExit).once('message', ({ value }: { value: T }) => {
-      child.off('exit', onExit)
-      resolve(value)
-    })
-  })
-}
+const answerOf = async <T>(child: ChildProcess): Promise<T> => (await nextMessage<{ value: T }>(child)).value
 
 function ask<T = void>(child: ChildProcess, method: Command['method'], argument?: unknown): Promise<T> {
   child.send({ method, argument })
@@ -105,7 +60,7 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
   const ports = await freePorts(6)
   using folder = new TempFolder()
   // Remote clients, or else the other members, reach each member through its proxy.
-  const proxies = await Promise.all(slots.map((slot) => LossyProxy.to(ports[isRemote ? 3 + slot : slot] as number)))
+  const proxies = await Promise.all(slots.map((slot) => FaultyProxy.to(ports[isRemote ? 3 + slot : slot] as number)))
   await using _proxies = {
     [Symbol.asyncDispose]: async () => void (await Promise.all(proxies.map((proxy) => proxy[Symbol.asyncDispose]()))),
   }
@@ -116,12 +71,12 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
     const session = { sessionTimeoutMs: sessionTimeoutMsOf(deployment), strictOrder: release ? undefined : strictOrder }
     const plan = options.plan && { ...options.plan, isLegacy: release === '0.6.0' }
     const text = JSON.stringify({ directory: folder.path, release, session, ...options, plan })
-    const child = children.add(fork(program, [text], { execArgv: ['--no-warnings'] }))
+    const child = children.add(startProgram(program, [text], { execArgv: ['--no-warnings'] }))
     await answerOf(child)
     return child
   }
   const startMember = (slot: number, round: number): Promise<ChildProcess> => {
-    const peers = slots.map((peer) => (isRemote ? `ws://127.0.0.1:${ports[peer]}` : (proxies[peer]?.url as string)))
+    const peers = slots.map((peer) => `ws://127.0.0.1:${isRemote ? ports[peer] : proxies[peer]?.port}`)
     const network = { name: `m${slot}`, listen: { port: ports[slot] as number }, advertise: peers[slot], peers }
     const join = mode === 'share' ? { share: folder.at('shared') } : { ...network, thread: mode === 'thread' }
     return start(
@@ -130,7 +85,7 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
     )
   }
   const members = await Promise.all(slots.map((slot) => startMember(slot, 0)))
-  const urls = proxies.map(({ url }) => `${url}/coord`)
+  const urls = proxies.map(({ port }) => `ws://127.0.0.1:${port}/coord`)
   const clients = isRemote
     ? await Promise.all(slots.map((slot) => start('clients', { urls, plan: planOf(deployment, slot, 0) })))
     : members
@@ -157,7 +112,7 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
       await sleep(fault === 'expire' ? 3500 : 2500)
       paused.kill('SIGCONT')
       await sleep(1000)
-    } else if (fault === 'cut') await proxies[slot]?.cut(random.between(0, 60))
+    } else if (fault === 'cut') await cut(proxies[slot] as FaultyProxy, random.between(0, 60))
   }
   await sleep(500)
 

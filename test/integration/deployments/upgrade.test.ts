@@ -1,7 +1,7 @@
 /** A rolling upgrade from the previous release, with a partial rollback, while all processes write. */
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
@@ -13,7 +13,7 @@ import { archiveOptions } from '../../released/file-archive.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import type { Report } from '../../released/member.ts'
 import { built } from '../../support/bundle.ts'
-import { Children } from '../../support/children.ts'
+import { Children, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { until, World } from '../sockets/fixture.ts'
 
@@ -24,7 +24,7 @@ class Member {
   readonly reports: Report[] = []
 
   constructor(children: Children, args: readonly string[]) {
-    this.#process = children.add(fork(program, args, { execArgv: [] }))
+    this.#process = children.add(startProgram(program, args))
     this.#process.on('message', (message: Report) => this.reports.push(message))
   }
 

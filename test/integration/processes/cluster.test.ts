@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { Bundle } from '../../support/bundle.ts'
-import { kill } from '../../support/children.ts'
+import { kill, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 
 const source = 'test/integration/processes/cluster-worker.ts'
@@ -11,7 +10,7 @@ const source = 'test/integration/processes/cluster-worker.ts'
 async function workersOn(place: 'port' | 'shared'): Promise<readonly string[]> {
   const [port] = await freePorts(1)
   using bundle = await Bundle.of([source])
-  const primary = fork(bundle.programOf(source), [place, `${port}`], { execArgv: [] })
+  const primary = startProgram(bundle.programOf(source), [place, `${port}`])
   const said: string[] = []
   while (said.length < 3) said.push(`${(await once(primary, 'message'))[0]}`)
   await kill(primary, 'SIGTERM')

@@ -2,10 +2,10 @@
  * A fleet of application processes on real sockets, three by default, with the parent's record of acknowledged writes.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { built } from '../../support/bundle.ts'
-import { isRunning, stop } from '../../support/children.ts'
+import { isRunning, startProgram, stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../sockets/fixture.ts'
@@ -30,7 +30,7 @@ export class App {
 
   constructor(fleet: Fleet, script: string) {
     this.#fleet = fleet
-    this.#child = fork(script, { execArgv: [], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+    this.#child = startProgram(script)
     this.#child.on('message', (answer: Answer) => {
       if (answer.acknowledged !== undefined) fleet.noteAcknowledged(answer.acknowledged, answer.path as string)
       if (answer.leads !== undefined) fleet.leaders.set(answer.leads.epoch, answer.leads.id)

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { createRequire } from 'node:module'
-import { type AddressInfo, connect, createServer, type Server, Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { joinEnsemble } from 'embedded-coord'
 import { type S3Api, s3Archive } from 'embedded-coord/adapters/archive-s3'
 import { postgresArchive } from 'embedded-coord/adapters/bootstrap-postgres'
@@ -15,8 +15,10 @@ import { archiveSuite } from 'embedded-coord/suites'
 import pg from 'pg'
 import { withPageRunner } from '../../../lib/base/paged-call.ts'
 import { stop } from '../../support/children.ts'
+import { FaultyProxy } from '../../support/faulty-proxy.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
+import { portOf } from '../../support/loopback.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
 import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
@@ -27,11 +29,11 @@ const { signal } = new AbortController()
 let sdkFolder: string | undefined
 
 /** Creates a client for a server on loopback. It has dummy credentials, and does not query the metadata service. */
-function connectS3(server: Server): S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void } {
+function connectS3(port: number): S3Api & { createBucket(input: object): Promise<unknown>; destroy(): void } {
   process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
   sdkFolder ??= installAlone('@aws-sdk/client-s3')
   const { S3 } = createRequire(`${sdkFolder}/`)('@aws-sdk/client-s3')
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const endpoint = `http://127.0.0.1:${port}`
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
   return new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true, defaultsMode: 'standard' })
 }
@@ -174,24 +176,13 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
   let folder: TempFolder | undefined
   let weed: ChildProcess | undefined
   let s3: ReturnType<typeof connectS3>
-  let [count, s3Port, isDown] = [0, 0, false]
-  const sockets = new Set<Socket>()
-  /** Stands between the client and the server, to simulate an outage. */
-  const proxy = createServer((socket) => {
-    if (isDown) return void socket.destroy()
-    const upstream = connect(s3Port, '127.0.0.1')
-    for (const end of [socket, upstream]) {
-      sockets.add(end)
-      end.on('error', () => {}).on('close', () => [socket, upstream].map((both) => sockets.delete(both.destroy())))
-    }
-    socket.setNoDelay().pipe(upstream.setNoDelay()).pipe(socket)
-  })
+  let count = 0
+  let proxy: FaultyProxy
 
   before(async function () {
     requireStore(this, 'seaweedfs')
     folder = new TempFolder()
     const ports = await freePorts(8)
-    s3Port = ports[6] as number
     const flags = ['master', 'volume', 'filer', 's3'].flatMap((part, index) => [
       `-${part}.port=${ports[2 * index]}`,
       `-${part}.port.grpc=${ports[2 * index + 1]}`,
@@ -208,8 +199,8 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
       ...flags,
     ]
     weed = spawn(programPath('seaweedfs', 'weed'), args, { cwd: folder.path, env, stdio: 'ignore' })
-    await once(proxy.listen(0, '127.0.0.1'), 'listening')
-    s3 = connectS3(proxy)
+    proxy = await FaultyProxy.to(ports[6] as number)
+    s3 = connectS3(proxy.port)
     while ((await s3.createBucket({ Bucket: 'shop' }).catch(() => undefined)) === undefined) {
       assert.equal(weed.exitCode, null, 'SeaweedFS has exited')
       await new Promise((resolve) => setTimeout(resolve, 300))
@@ -217,7 +208,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
   })
   after(async () => {
     s3?.destroy()
-    proxy.close()
+    await proxy?.[Symbol.asyncDispose]()
     await stop(weed, 'SIGKILL')
     folder?.[Symbol.dispose]()
   })
@@ -229,11 +220,11 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
       return {
         archive: (name) => s3Archive(s3, { bucket: 'shop', prefix: `${count}/${name}` }),
         async fail() {
-          isDown = true
-          for (const socket of sockets) socket.destroy()
+          proxy.isRefusing = true
+          proxy.reset()
         },
         async recover() {
-          isDown = false
+          proxy.isRefusing = false
         },
       }
     },
@@ -268,7 +259,7 @@ describe('s3Archive, with the AWS SDK and scripted responses', () => {
 
   before(async () => {
     await once(server.listen(0, '127.0.0.1'), 'listening')
-    s3 = connectS3(server)
+    s3 = connectS3(portOf(server))
     archive = s3Archive(s3, { bucket: 'shop', prefix: 'p' })
   })
   after(() => {

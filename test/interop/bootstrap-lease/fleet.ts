@@ -1,6 +1,6 @@
 /** Plays the orchestrator for a set of replica processes, and checks the ensemble after each change. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { renameSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { memberTls } from '../../integration/adapters/certificates.ts'
 import { runCli, type Said } from '../../integration/adapters/run-cli.ts'
 import type { Bundle } from '../../support/bundle.ts'
-import { Children, isRunning, outputOf, stop } from '../../support/children.ts'
+import { Children, isRunning, outputOf, startProgram, stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn, portOf } from '../../support/loopback.ts'
 import { StallError } from '../../support/stalls.ts'
@@ -94,7 +94,11 @@ export class Fleet implements AsyncDisposable {
     const settings: Settings = { store, port, clientPort, secret, thread, hasTls, restMs, ...files }
     writeFileSync(settings.accessFile, '{}')
     const env = { ...process.env, FLEET_SETTINGS: JSON.stringify(settings) }
-    const child = fork(bundle.programOf(sourceOf(program)), { env, execArgv: ['--no-warnings'], silent: true })
+    const child = startProgram(bundle.programOf(sourceOf(program)), [], {
+      env,
+      execArgv: ['--no-warnings'],
+      silent: true,
+    })
     const replica: Replica = { process: this.#children.add(child), settings, output: outputOf(child) }
     child.on('message', (view: View) => {
       replica.view = view

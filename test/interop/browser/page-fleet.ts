@@ -1,8 +1,7 @@
 /** Starts three application processes, each serving the dashboard. */
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
+import type { ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { stop } from '../../support/children.ts'
+import { ask, startProgram, stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import type { PageMember, Task } from './page-member.ts'
 
@@ -22,23 +21,14 @@ export class PageProcess {
   }
 
   static async start(member: PageMember): Promise<PageProcess> {
-    const child = fork(script, { execArgv: ['--import', 'tsx'], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-    child.send(member)
-    const [{ url }] = (await once(child, 'message')) as [{ readonly url: string }]
+    const child = startProgram(script)
+    const { url } = await ask<{ readonly url: string }>(child, member)
     return new PageProcess(member.name, url, child)
   }
 
   /** Runs a task in the process and resolves when it has finished. */
   async run(task: Task): Promise<void> {
-    const done = once(this.#child, 'message')
-    const ended = new AbortController()
-    const end = once(this.#child, 'exit', { signal: ended.signal }).then(() => {
-      throw new Error(`${this.name} has ended`)
-    })
-    this.#child.send(task)
-    await Promise.race([done, end])
-    end.catch(() => {})
-    ended.abort()
+    await ask(this.#child, task)
   }
 
   async kill(): Promise<void> {

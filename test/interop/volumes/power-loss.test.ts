@@ -1,8 +1,8 @@
 /** Power failures on real ext4 file systems: the members are killed, and their volumes lose all cached data. */
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { built } from '../../support/bundle.ts'
+import { startProgram } from '../../support/children.ts'
 import { requireNamespaces, requireProgram } from '../../support/requirements.ts'
 import { Volume } from '../../support/volumes.ts'
 
@@ -23,7 +23,7 @@ describe('a power failure', () => {
 
   /** Kills the members once they report `count`, and resolves with their last report. */
   async function runUntil(count: number, args: readonly string[]): Promise<number> {
-    const child = fork(program, args, { execArgv: [] })
+    const child = startProgram(program, args)
     let last = 0
     child.on('message', (reported: number) => {
       last = reported

@@ -3,9 +3,10 @@
  * the rest until they are rejected. `DURATION_S=600` runs each test for ten minutes.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { built } from '../../support/bundle.ts'
+import { startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireNamespaces } from '../../support/requirements.ts'
 import { until } from '../../support/until.ts'
@@ -48,7 +49,7 @@ describe('a saturated volume', () => {
         const network = { name: `m${index}`, listen: { host: '127.0.0.1', port: ports[index] as number }, peers }
         const options = size === 1 ? {} : { ...network, secret: 'of this test' }
         const plan: Saturation = { options, paths: allPaths[index] ?? [], valueCount: size * count, valueBytes }
-        return fork(program, [(volumes[index] as Volume).path, kind, JSON.stringify(plan)], { execArgv: [] })
+        return startProgram(program, [(volumes[index] as Volume).path, kind, JSON.stringify(plan)])
           .on('message', onReport)
           .on('exit', (code) => code !== null && failures.push(`m${index} has exited`))
       }

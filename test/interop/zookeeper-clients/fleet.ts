@@ -1,6 +1,6 @@
 /** Runs three members in separate processes, each with a gateway for third-party clients. */
-import { type ChildProcess, fork } from 'node:child_process'
-import { ask, stop } from '../../support/children.ts'
+import type { ChildProcess } from 'node:child_process'
+import { ask, startProgram, stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { superDigest } from '../zookeeper/server.ts'
 
@@ -26,11 +26,7 @@ export class GatewayFleet implements AsyncDisposable {
     const ports = await freePorts(size * 2)
     const peers = ports.slice(0, size).map((port) => `ws://127.0.0.1:${port}`)
     const gatewayPorts = ports.slice(size)
-    const children = peers.map(() =>
-      built === undefined
-        ? fork('test/interop/zookeeper-clients/member.ts', { execArgv: ['--import', 'tsx'] })
-        : fork(built, { execArgv: [] }),
-    )
+    const children = peers.map(() => startProgram(built ?? 'test/interop/zookeeper-clients/member.ts'))
     const fleet = new GatewayFleet(children, gatewayPorts, peers)
     await Promise.all(
       children.map(async (child, index) => {

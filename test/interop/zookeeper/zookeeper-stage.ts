@@ -8,8 +8,8 @@ import { connectZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import { ZkClient } from '../../integration/adapters/zookeeper/zk-client.ts'
+import { FaultyProxy } from '../../support/faulty-proxy.ts'
 import type { Clients, OpenStage, RealTimeOptions, Stage, StageOptions } from '../../unit/recipes/stage.ts'
-import { CuttableLink } from './cuttable-link.ts'
 import { longSessionMs, type ZooKeeperServer } from './server.ts'
 
 /** The timeout for expected events, generous enough for a busy machine. */
@@ -20,7 +20,7 @@ const quietMaxMs = 250
 const shortSessionMs = 3_000
 
 interface Place<V> {
-  readonly link: CuttableLink
+  readonly link: FaultyProxy
   readonly server: ZooKeeperServer
   readonly client: Client<V>
 }
@@ -78,11 +78,12 @@ class ZooKeeperStage<S extends number, V> implements Stage<S, V> {
   }
 
   cutOff(client: Client<V>): void {
-    this.#placeOf(client).link.cut()
+    this.#placeOf(client).link.set('discard')
   }
 
   heal(): void {
-    for (const { client, link } of this.#places) if (!this.#crashed.has(client)) link.heal()
+    for (const { client, link } of this.#places)
+      if (!this.#crashed.has(client) && link.isDiscardingRequests) link.reset()
   }
 
   /** Simulates a crash: the client keeps running, but its traffic is dropped and its session is expired. */
@@ -107,12 +108,12 @@ class ZooKeeperStage<S extends number, V> implements Stage<S, V> {
   async expireSession(client: Client<V>): Promise<void> {
     const { id, password } = client.session
     const { server, link } = this.#placeOf(client)
-    const wasCut = link.isCut
+    const wasCut = link.isDiscardingRequests
     // Cut the link first, or the client would immediately take its session back.
-    link.cut()
+    link.set('discard')
     const thief = await ZkClient.connect(server.port, { ticket: { id: BigInt.asIntN(64, id), password } })
     await thief.close()
-    if (!wasCut) link.heal()
+    if (!wasCut) link.reset()
   }
 
   async linearizable<T>(client: Client<V>, read: (consistency: 'linearizable' | 'session') => Promise<T>): Promise<T> {
@@ -148,7 +149,7 @@ export function stagesOn(servers: () => readonly ZooKeeperServer[]): OpenStage {
     count += 1
     const root = `/stage-${count}`
     const enter = async (server: ZooKeeperServer, index?: number): Promise<Place<ValueOf<E>>> => {
-      const link = await CuttableLink.open(server.port)
+      const link = await FaultyProxy.to(server.port)
       const servers = `127.0.0.1:${link.port}${root}`
       const client = await connectZooKeeper(servers, {
         sessionTimeoutMs: index !== undefined && index === expiringClient ? shortSessionMs : longSessionMs,

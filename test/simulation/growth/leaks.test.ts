@@ -1,8 +1,7 @@
 /** Every member's heap returns to its baseline after resources come and go. */
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { ask, Children } from '../../support/children.ts'
+import { ask, Children, startProgram } from '../../support/children.ts'
 import type { ChurnName, ChurnResult } from './churn.ts'
 
 /**
@@ -18,7 +17,7 @@ const execArgv = [
 
 async function churn(name: ChurnName): Promise<ChurnResult> {
   await using children = new Children()
-  const child = children.add(fork(new URL('./churn.ts', import.meta.url), { execArgv }))
+  const child = children.add(startProgram(new URL('./churn.ts', import.meta.url), [], { execArgv }))
   const failed = once(child, 'exit').then(([code]) => assert.fail(`the program exited with code ${code}`))
   return await Promise.race([ask<ChurnResult>(child, name), failed])
 }

@@ -1,11 +1,11 @@
 /** Runs the shop in real processes, with stores on disk, and ends them with `kill -9`. */
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, lstatSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { verifySnapshot } from '../../../lib/index.ts'
 import { built } from '../../support/bundle.ts'
-import { ask, Children, kill } from '../../support/children.ts'
+import { ask, Children, kill, startProgram } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import type { Book, Fact } from './book.ts'
@@ -43,7 +43,7 @@ export async function openRealSite(book: Book, shop: ShopSettings, store: Proces
   return {
     async start(index, name) {
       const settings: ProcessSettings = { ...shop, store, folder: folder.path, ports, index, name }
-      const child = children.add(fork(program, [JSON.stringify(settings)], { execArgv: [] }))
+      const child = children.add(startProgram(program, [JSON.stringify(settings)]))
       processes[index] = { name, child }
       child.on('error', onExit).on('exit', (code) => child.killed || onExit(new Error(`${name} exited with ${code}`)))
       await once(child, 'message')

@@ -1,12 +1,11 @@
 /** Tests certificate rotation: the server for remote clients is closed and restarted with a new certificate. */
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
-import { ask, Children } from '../../../support/children.ts'
+import { ask, Children, startProgram } from '../../../support/children.ts'
 import { TempFolder } from '../../../support/temp-folder.ts'
 import { memberTls, renewedTls } from '../certificates.ts'
 
@@ -23,7 +22,7 @@ describe('a client whose server restarts with a new certificate', () => {
     const first = await serve(0, memberTls)
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: trusted }
     await using children = new Children()
-    const child = children.add(fork(program, [first.address], { env, execArgv: ['--import', 'tsx'] }))
+    const child = children.add(startProgram(program, [first.address], { env }))
     const [before] = await once(child, 'message')
     assert.equal(before.held, true)
     const port = Number(new URL(first.address).port)
