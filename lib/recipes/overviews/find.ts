@@ -92,5 +92,5 @@ async function kindOf(
 }
 
 async function hasItems(session: RecipeSession, parent: string): Promise<boolean> {
-  return (await listChildren(session, parent, { limit: 100 })).some(isItem)
+  return (await listChildren(session, parent, { limit: 100 }).catch(ignoring('COORD_NO_AUTH')))?.some(isItem) === true
 }

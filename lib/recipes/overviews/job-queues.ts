@@ -5,6 +5,10 @@ import { childCount, listChildren, statsIn } from '../common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
 import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../jobs/overview.ts'
+import { findWork } from './find.ts'
+
+/** The number of parent nodes that `walk` visits. Each costs two round trips. */
+const visitsMax = 500
 
 /** The number of top-level nodes that `search` treats as namespaces. */
 const namespacesMax = 100
@@ -36,6 +40,11 @@ async function search(session: RecipeSession, top: string, found: Set<string>, n
   }
 }
 
+/** Adds queues at any depth, for a client, which cannot ask the state machine. */
+async function walk(session: RecipeSession, top: string, found: Set<string>): Promise<void> {
+  for await (const { kind, path } of findWork(session, top, visitsMax)) if (kind === 'jobs') found.add(path)
+}
+
 /**
  * Summarizes the job queues that the context may read, for a caller that shows only the first `shown`. Outer namespaces
  * come first, but each takes at most half of those places while others wait, so that no tenant crowds out the rest.
@@ -44,6 +53,8 @@ export async function allJobs(context: RecipeContext, shown?: number): Promise<r
   const top = absolutePath(context, '/')
   const found = new Set(await dispatchedQueues(context, top))
   await retryAcrossSessions(context, (session) => search(session, top, found, shown))
+  if (context.jobQueues === undefined && shown === undefined)
+    await retryAcrossSessions(context, (session) => walk(session, top, found))
   const counts = new Map<string, number>()
   const ranked = [...found].sort().map((path) => {
     const namespace = parentOf(parentOf(path))

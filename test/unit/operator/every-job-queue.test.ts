@@ -58,6 +58,17 @@ describe('a nested, protected job queue with a stray child', () => {
   })
 })
 
+describe('a nested job queue', () => {
+  it('is listed for a client, beside nodes that it may not read', async () => {
+    await using coord = await joinEnsemble(options)
+    await coord.namespace('/customers/eu/ann').jobs('mails').submit(1)
+    await coord.create('/shop')
+    await coord.create('/shop/items', 1, { acl: [{ scheme: 'world', id: 'anyone', permissions: 'c' }] })
+    const names = (await allSummaries(coord.recipeContext())).map(({ name }) => name)
+    assert.deepEqual(names, ['/customers/eu/ann/jobs/mails'])
+  })
+})
+
 describe('job queues beyond a limit', () => {
   it('are added up in the metrics, and counted in a list that keeps the failures', async () => {
     await using coord = await joinEnsemble(options)
