@@ -17,6 +17,12 @@ export function ipMatches(address: string, entry: { readonly id: string }): bool
   })
 }
 
+/** Whether every address of one ACL entry's network is in another's. */
+export function isSubnet(inner: { readonly id: string }, outer: { readonly id: string }): boolean {
+  const [address = ''] = inner.id.split('/')
+  return ipMatches(address, outer) && (networkOf(inner)?.bits ?? 0) >= (networkOf(outer)?.bits ?? 0)
+}
+
 interface Network {
   readonly bytes: readonly number[]
   readonly bits: number

@@ -1,14 +1,18 @@
 /** Revisions, rollouts, rollbacks and reverts are as protected, and as public, as the values that they copy. */
 
 import assert from 'node:assert/strict'
-import { sourceEntry } from '../../../../lib/core/tree/copied-acl.ts'
+import { sourceEntriesMax, sourceEntry } from '../../../../lib/core/tree/copied-acl.ts'
 import { type Coord, CREATOR_ALL_ACL, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
 import { Operator } from '../../../../lib/operator/index.ts'
 import { forbiddenPath, fullGrant } from '../../../../lib/remote/server/grant.ts'
 import { otherClient } from '../../../support/other-client.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 
-const entry = (user: string, permissions: string) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions })
+const entry = (user: string, permissions: string, password = 'pw') => ({
+  scheme: 'digest',
+  id: digestId(user, password),
+  permissions,
+})
 const ownerOnly = [entry('owner', 'cdrwa')]
 const team = [...ownerOnly, entry('deploy', 'rw')]
 const everyone = { percent: 100 }
@@ -145,12 +149,92 @@ describe('a copy of a configuration value', () => {
     assert.equal((await (await sessionOf('stranger')).cache('/c')).value, 19)
   })
 
-  it('is not rolled out if nobody could read it', async () => {
-    await coord.addAuth('digest', 'ann:pw')
-    await coord.create('/c/a', 1, { acl: ownerOnly })
-    await coord.create('/c/b', 1, { acl: [entry('ann', 'rw')] })
-    assert.equal(await codeOf((await coord.treeCache('/c')).rollOut({ a: 2, b: 2 }, everyone)), 'COORD_INVALID_ACL')
+  for (const shared of [[], [entry('ops', 'cdrwa')]])
+    it(`serves a publisher with one identity per key, beside ${shared.length} common readers`, async () => {
+      await coord.addAuth('digest', 'ann:pw')
+      await coord.create('/c/a', 1, { acl: [...ownerOnly, ...shared, entry('bob', 'r')] })
+      await coord.create('/c/b', 1, { acl: [entry('ann', 'cdrwa'), ...shared] })
+      const before = await aclAt('/c/b')
+      const tree = await coord.treeCache('/c')
+      await tree.rollOut({ a: 2, b: undefined }, { percent: 0 })
+      await tree.widenRollOut(everyone)
+      assert.deepEqual(await readableBy('bob'), ['/c/a'])
+      await tree.completeRollOut()
+      await tree.rollback(0)
+      assert.deepEqual([tree.get('a'), tree.get('b'), (await tree.revisions()).length], [1, 1, 2])
+      assert.deepEqual(await readableBy('bob'), ['/c/a'])
+      if (shared.length === 0) assert.deepEqual(await aclAt('/c/b'), before)
+    })
+
+  it('admits the smaller of two nested networks', async () => {
+    const aclOf = (id: string) => [...ownerOnly, { scheme: 'ip', id, permissions: 'r' }]
+    await coord.create('/c/a', 1, { acl: aclOf('10.0.0.0/8') })
+    await coord.create('/c/b', 1, { acl: aclOf('10.0.0.0/16') })
+    await (await coord.treeCache('/c')).rollOut({ a: 2, b: 2 }, everyone)
+    assert.deepEqual(await aclAt('/c/.rollout'), aclOf('10.0.0.0/16'))
   })
+
+  it('does not stop a reader that was admitted during a rollout', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    await (await coord.treeCache('/c')).rollOut({ key: 2 }, { percent: 0 })
+    await coord.setAcl('/c/key', team)
+    assert.equal((await (await sessionOf('deploy')).treeCache('/c')).get('key'), 1)
+  })
+
+  it('can be replaced and widened if it rolls out the removal of a read-only key', async () => {
+    await coord.create('/c/key', 1, { acl: READ_ACL })
+    const tree = await coord.treeCache('/c')
+    await tree.rollOut({ key: undefined }, { percent: 0 })
+    await tree.rollOut({ key: undefined }, { members: ['other'] })
+    await tree.widenRollOut(everyone)
+    assert.deepEqual([(await coord.treeCache('/c')).has('key'), await aclAt('/c/.rollout')], [false, READ_ACL])
+  })
+
+  for (const [publisher, access] of [
+    ['owner', { scheme: 'world', id: 'anyone', permissions: 'rw' }],
+    ['deploy', entry('deploy', 'rw')],
+  ] as const)
+    it(`does not admit another password of the owner's name when ${publisher} publishes`, async () => {
+      const namesake = await sessionOf('stranger')
+      await namesake.addAuth('digest', 'owner:other')
+      await coord.create('/c/a', 1, { acl: team })
+      await namesake.create('/c/b', 1, { acl: [entry('owner', 'cdrwa', 'other'), access] })
+      const tree = await (await sessionOf(publisher)).treeCache('/c')
+      await tree.publish({ a: 2, b: 2 })
+      await tree.rollOut({ a: 3, b: 3 }, everyone)
+      for (const copy of ['/c/.history/r-0000000000', '/c/.rollout'])
+        assert.equal(await codeOf(namesake.getAcl(copy)), 'COORD_NO_AUTH')
+      await tree.rollback(0)
+    })
+
+  for (const [remover, restorer] of [
+    ['owner', 'owner'],
+    ['owner', 'deploy'],
+    ['deploy', 'owner'],
+  ] as const)
+    it(`keeps two passwords of a name apart when ${remover} removes and ${restorer} restores their keys`, async () => {
+      const aclOf = (password: string) => [...team, entry('app', 'r', password)]
+      await coord.create('/c/a', 1, { acl: aclOf('other') })
+      await coord.create('/c/b', 1, { acl: aclOf('pw') })
+      await (await (await sessionOf(remover)).treeCache('/c')).publish({ a: undefined, b: undefined })
+      await (await (await sessionOf(restorer)).treeCache('/c')).rollback(0)
+      assert.equal(await codeOf((await sessionOf('app')).getData('/c/a')), 'COORD_NO_AUTH')
+      if (remover === 'owner')
+        assert.deepEqual([await aclAt('/c/a'), await aclAt('/c/b')], [aclOf('other'), aclOf('pw')])
+    })
+
+  for (const excess of [0, 1])
+    it(`is ${excess ? 'open, with one warning, above' : 'protected at'} the limit of masked entries`, async () => {
+      const readers = Array.from({ length: sourceEntriesMax - team.length + excess }, (_, id) => entry(`u${id}`, 'r'))
+      await coord.create('/c/key', 1, { acl: [...team, ...readers] })
+      const tree = await (await sessionOf('deploy')).treeCache('/c')
+      const codes: unknown[] = []
+      const note = (warning: Error & { code?: string }): number => codes.push(warning.code)
+      process.on('warning', note)
+      for (const key of [2, 3]) await tree.publish({ key })
+      const { length } = await readableBy('stranger').finally(() => process.off('warning', note))
+      assert.deepEqual([length, codes.filter((code) => code === 'COORD_WARN_OPEN_COPY').length], [2 * excess, excess])
+    })
 
   it("reveals no password hash, and no ACL from outside a client's root", async () => {
     await coord.create('/c/key', 1, { acl: team })
