@@ -45,11 +45,12 @@ export function createContextStorage<T>(
   onCrash: (store: T) => T = (store) => store,
 ): ContextStorage<T> {
   const storage = new AsyncLocalStorage<T>()
-  const keepObserving = observeCrashes(() => {
+  const enterCrashScope = (): void => {
     const store = storage.getStore()
     if (store !== undefined) storage.enterWith(onCrash(store))
-  })
+  }
   let stores: T[] = []
+  const keepObserving = observeCrashes(enterCrashScope, () => stores.some(isNeeded))
   const check = (): void => {
     stores = stores.filter(isNeeded)
     if (stores.length === 0) storage.disable()
