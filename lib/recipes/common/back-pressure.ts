@@ -3,7 +3,7 @@
  * repeat the run from its start. A write that the members accept is unaffected.
  *
  * The run gives up when nothing has left the target queue for five minutes, or when its worker closes. If the rejection
- * is unlikely to repeat any work, it also gives up when other producers have taken all the room for that long.
+ * is unlikely to waste any work, it also gives up when other producers have taken all the room for that long.
  * It uses the reserve in two cases:
  *
  * - The target is short, so draining it would free no room.
@@ -155,7 +155,8 @@ class Feed {
   #assess(queues: FullQueues, stat: Stat | undefined): { readonly needsSlot: boolean; readonly isStuck: boolean } {
     const [own, target] = [this.#run.queuePath, parentOf(this.#folder)]
     const stillMs = queues.measureStandstill(this.#folder, stat)
-    const isCrowdedOut = !this.#wouldRepeatWork() && queues.measurePlateau(this.#folder, stat) >= patienceMs.otherQueue
+    const isCrowdedOut =
+      !this.#isRejectionCostly() && queues.measurePlateau(this.#folder, stat) >= patienceMs.otherQueue
     if (!queues.closesCycle(own, target))
       return { needsSlot: false, isStuck: isCrowdedOut || stillMs >= patienceMs.otherQueue }
     const isStill = stillMs >= patienceMs.ownQueue
@@ -164,8 +165,9 @@ class Feed {
     return { needsSlot, isStuck: isCrowdedOut || (target === own ? needsSlot : isStill) }
   }
 
-  /** Whether the run has added an item to any queue, or its handler is known not to catch a rejection. */
-  #wouldRepeatWork(): boolean {
+  /** Whether the run has added an item to any queue, must not be retried, or its handler is known not to catch a rejection. */
+  #isRejectionCostly(): boolean {
+    if (this.#run.mayRepeat === false) return true
     const feeds = Array.from(feedsOf.get(this.#run)?.values() ?? [])
     return feeds.some((feed) => feed.#items > feed.#waiting) || this.#run.workerHistory?.hasFailedOnBudget !== false
   }

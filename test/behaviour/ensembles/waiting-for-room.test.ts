@@ -31,7 +31,8 @@ async function start() {
     coord,
     put,
     fill,
-    work: (handler: (order: number) => unknown) => ensemble.until(orders.work(handler, { capacity: 1 })),
+    work: (handler: (order: number, run: { retryInMs?: number | undefined }) => unknown) =>
+      ensemble.until(orders.work(handler, { capacity: 1 })),
     /** Sends a mail every 20 s, and lets web requests take its room at once. */
     rush: async (ms: number) => {
       for (let passedMs = 0; passedMs < ms; passedMs += 20_000) await ensemble.advance(20_000).then(sendOne).then(fill)
@@ -72,6 +73,16 @@ describe('a run that waits for room @slow', () => {
     })
     await rush(7 * minute)
     assert.deepEqual(await drain(), recipients)
+  })
+
+  test('keeps waiting if a rejection would fail its job permanently', async ({ fill, work, put, rush, drain }) => {
+    await fill()
+    await work((order, run) => {
+      run.retryInMs = Number.POSITIVE_INFINITY // The card has been charged.
+      return put(`${order}`)
+    })
+    await rush(7 * minute)
+    assert.deepEqual(await drain(), ['1', '2', '3'])
   })
 
   test('keeps waiting once a run of its worker has thrown the rejection', async ({ fill, work, put, rush, drain }) => {
