@@ -23,19 +23,21 @@ describe('a process that ends after unref()', () => {
 
   normalExitSuite((_, ...args) => [process.execPath, bundle.programOf(source), ...args])
 
-  it('keeps a session whose password it has read, so that another process can attach it', async () => {
-    await using host = await joinEnsemble({ share: folder.at('coord') })
-    for (const action of ['save', 'lock']) await run(action)
-    // The later exit has been noticed by now.
-    await host.lock('/tool')
-    assert.notEqual(await host.exists('/up'), undefined)
-  })
+  for (const save of ['save', 'save at exit'])
+    it(`keeps a session whose password it has read, so that another process can attach it: ${save}`, async () => {
+      await using host = await joinEnsemble({ share: folder.at('coord') })
+      for (const action of [save, 'lock']) await run(action)
+      // The later exit has been noticed by now.
+      await host.lock('/tool')
+      assert.notEqual(await host.exists('/up'), undefined)
+    })
 
   for (const [action, warns] of Object.entries({
     submit: true,
     create: true,
     'create in a session': true,
     'await a submit': false,
+    'start a worker': false,
     'time out': false,
   }))
     it(`${warns ? 'warns' : 'does not warn'} of an unanswered write if its last action is to ${action}`, async () => {

@@ -25,6 +25,15 @@ const actions: Record<string, () => unknown> = {
       .jobs('mails')
       .submit(1)
       .then(() => 'submitted'),
+  'start a worker': () =>
+    coord
+      .jobs('mails')
+      .work(() => {})
+      .then(() => 'working'),
+  async 'save at exit'() {
+    await coord.create('/up', 1, { mode: 'ephemeral' })
+    process.on('exit', () => console.log(coord.session.id, coord.session.password))
+  },
   async save() {
     await coord.create('/up', 1, { mode: 'ephemeral' })
     return JSON.stringify([`${coord.session.id}`, ...coord.session.password])
