@@ -63,7 +63,8 @@ async function runPipeline(
 
   async function handle(item: unknown, run: Held) {
     const { index, key } = item as { index: number; key?: string }
-    if (key === undefined) throw new Error('a dead letter')
+    // A stack trace would take room according to the length of the build's path.
+    if (key === undefined) throw Object.assign(new Error('a dead letter'), { stack: '' })
     const [stage, next] = [stages[index] as Stage, stages[index + 1]]
     const work = async () => {
       starts += 1
