@@ -22,11 +22,12 @@ export class HandleLeaks {
   readonly #paths = new Map<object, string>()
   readonly #byClass = new Map<unknown, Counts>()
 
-  add(handle: object, path: string): void {
+  /** `siblings` is the most handles that its namespace, or any ancestor, has directly. A few per tenant are no leak. */
+  add(handle: object, path: string, siblings: number): void {
     if (this.#paths.has(handle)) return
     this.#paths.set(handle, path)
     const counts = this.#count(handle, path, 1)
-    if (counts.crowded < openMax || counts.hasWarned) return
+    if (Math.min(counts.crowded, siblings) < openMax || counts.hasWarned) return
     counts.hasWarned = true
     emitWarning(
       'COORD_WARN_HANDLE_LEAK',

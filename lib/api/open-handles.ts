@@ -7,6 +7,7 @@ import { HandleLeaks } from './handle-leaks.ts'
 export class OpenHandles extends Set<AsyncDisposable> {
   readonly #onUse: () => void
   readonly #leaks: HandleLeaks
+  readonly #parent: OpenHandles | undefined
 
   /**
    * `onUse` is called when the first open handle is added to the set and when the last handle is removed. A namespace
@@ -15,6 +16,7 @@ export class OpenHandles extends Set<AsyncDisposable> {
   constructor(onUse: () => void, parent?: OpenHandles) {
     super()
     this.#onUse = onUse
+    this.#parent = parent
     this.#leaks = parent === undefined ? new HandleLeaks() : parent.#leaks
   }
 
@@ -22,8 +24,12 @@ export class OpenHandles extends Set<AsyncDisposable> {
   override add(handle: AsyncDisposable, path?: string): this {
     super.add(handle)
     if (this.size === 1) this.#onUse()
-    if (path !== undefined) this.#leaks.add(handle, path)
+    if (path !== undefined) this.#leaks.add(handle, path, this.#largestSize())
     return this
+  }
+
+  #largestSize(): number {
+    return Math.max(this.size, this.#parent === undefined ? 0 : this.#parent.#largestSize())
   }
 
   override delete(handle: AsyncDisposable): boolean {

@@ -102,6 +102,15 @@ describe('handle leak detection', () => {
       assert.deepEqual(await warningsFor(50), [`1000 ${kind} objects are open`])
     })
 
+  it('accepts ten subscribers in each of a hundred namespaces @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const topics = Array.from({ length: 100 }, (_, i) => ensemble.coords[0].namespace(`/${i}`).topic('/news'))
+    const warnings = await warningsDuring(async () => {
+      for (let i = 0; i < 10; i++) await ensemble.until(Promise.all(topics.map((topic) => topic.subscribe(() => {}))))
+    })
+    assert.deepEqual(warnings, [])
+  })
+
   it('does not count the handles that were closed, or whose namespace was @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const handleRequest = async (): Promise<void> => {
