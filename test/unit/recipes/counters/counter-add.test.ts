@@ -1,0 +1,102 @@
+/** `counter.add` has the same effects in the state machine as with compare-and-set. */
+import assert from 'node:assert/strict'
+import type { Coord } from '../../../../lib/index.ts'
+import { contextOf } from '../../../../lib/recipes/common/target.ts'
+import { belowRoot } from '../../../../lib/runtime/sessions/client-root.ts'
+import { testWith } from '../../../support/with-fixture.ts'
+import { Fleet } from '../../remote/fleet.ts'
+
+const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
+
+const testOn = (compatibleWith?: '0.8.0') =>
+  testWith(async () => {
+    const join = { compatibleWith, valueEncoding: 'json' } as const
+    const fleet = await Fleet.start({ members: 1, delayMs: { min: 25, max: 25 }, join })
+    const remote = fleet.connect({ valueEncoding: 'json' })
+    await fleet.until(remote.client.sync())
+    const coord = fleet.machine.coord as Coord
+    const add = (path: string, amount?: number) => fleet.until(remote.client.counter(path).add(amount))
+    return { fleet, remote, coord, add, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
+  })
+
+for (const release of [undefined, '0.8.0'] as const)
+  describe(`counter.add at the feature level of ${release ?? 'this release'}`, () => {
+    const test = testOn(release)
+
+    test('writes every sum as a version, at any path', async ({ fleet, coord, add }) => {
+      for (const path of ['/top', '/a/b/c', '/a', '/zookeeper/own']) {
+        assert.equal(await add(path, -0), 0)
+        const { stat } = await fleet.until(coord.getData(path))
+        let changes = 0
+        await fleet.until(coord.addWatch(path, 'persistent', () => changes++))
+        assert.deepEqual(await Promise.all([add(path, 5), add(path, -7), add(path, 0)]), [5, -2, -2])
+        const after = await fleet.until(coord.getData(path))
+        assert.deepEqual([after.data, after.stat.version - stat.version, changes], [-2, 3, 3])
+      }
+    })
+
+    test('renews a TTL', async ({ fleet, coord, add }) => {
+      await fleet.until(coord.create('/n', 0, { mode: 'persistent-ttl', ttlMs: 1000 }))
+      for (let sum = 1; sum <= 4; sum += 1) {
+        await fleet.advance(600)
+        assert.equal(await add('/n'), sum)
+      }
+      await fleet.advance(5000)
+      assert.equal(await add('/n'), 1)
+    })
+
+    test('needs the permissions to read and write, and applies its own ACL', async ({ fleet, coord, add }) => {
+      for (const permissions of ['r', 'w', 'rw'])
+        await fleet.until(coord.create(`/${permissions}`, 1, { acl: anyone(permissions) }))
+      for (const path of ['/r', '/w', '/rw/new']) await assert.rejects(add(path), { code: 'COORD_NO_AUTH', path })
+      assert.equal(await add('/rw'), 2)
+      await fleet.until(coord.counter('/own', { acl: anyone('rw') }).add())
+      assert.deepEqual((await fleet.until(coord.getAcl('/own'))).acl, anyone('rw'))
+    })
+
+    test('rejects an overflow, other data and growth beyond a quota', async ({ fleet, coord, add }) => {
+      await add('/n', Number.MAX_SAFE_INTEGER)
+      await assert.rejects(add('/n'), RangeError)
+      await fleet.until(coord.setData('/n', 'text'))
+      await assert.rejects(add('/n'), { code: 'COORD_BAD_DATA' })
+      await add('/q', 9)
+      await fleet.until(coord.setQuota('/q', { hardBytes: 1 }))
+      await assert.rejects(add('/q'), { code: 'COORD_QUOTA_EXCEEDED' })
+    })
+
+    test('adds nothing if it is aborted at once', async ({ fleet, coord, add }) => {
+      const abort = new AbortController()
+      const added = coord.counter('/n').add(5, { signal: abort.signal })
+      abort.abort()
+      await assert.rejects(fleet.until(added), { name: 'AbortError' })
+      assert.equal(await add('/n'), 1)
+    })
+
+    test('leaves at most one add unknown in an outage', async ({ fleet, remote }) => {
+      const adds = Array.from({ length: 50 }, () => remote.client.counter('/n').add())
+      const settled = Promise.allSettled(adds)
+      await fleet.advance(160)
+      fleet.isolate(remote)
+      const failures = (await fleet.until(settled)).filter((result) => result.status === 'rejected')
+      assert.ok(failures.length > 40)
+      assert.ok(failures.filter(({ reason }) => !reason.notApplied).length <= 1)
+    })
+  })
+
+describe('counter.add in the state machine', () => {
+  const test = testOn()
+
+  test('serves a distant client while a nearer one keeps adding', async ({ fleet, coord, add }) => {
+    const near = Array.from({ length: 100 }, (_, at) => fleet.sleep(10 * at).then(() => coord.counter('/n').add()))
+    assert.ok((await add('/n')) < 10)
+    assert.equal((await fleet.until(Promise.all(near))).at(-1), 101)
+  })
+
+  test("does not create a confined client's root", async ({ fleet, coord }) => {
+    const request = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true } as const
+    const confined = belowRoot('/tenant', { type: 'decide', path: '/tenant/n', request }, { find: () => undefined })
+    assert.ok(confined.type === 'decide')
+    await fleet.until(contextOf(coord).session.decide(confined.path, confined.request))
+    assert.equal(await fleet.until(coord.exists('/tenant')), undefined)
+  })
+})
