@@ -32,6 +32,26 @@ export interface Ending {
   readonly signal: () => AbortSignal
 }
 
+/** Passes a watch to `listener`. Resolves with false unless it watches this incarnation, which is still unchanged. */
+export type EarlyWatch = (czxid: bigint, listener: WatchListener) => Promise<boolean>
+
+/** Watches a node whose create has just been sent, so that `followNode` needs no round trip of its own. */
+export function watchEarly(session: RecipeSession, path: string): EarlyWatch {
+  let hasFired = false
+  let onEvent: WatchListener = () => {
+    hasFired = true
+  }
+  const watched = session.getData(path, { watch: (event) => onEvent(event) }).then(
+    ({ stat }) => (stat.version === 0 ? stat.czxid : undefined),
+    () => undefined,
+  )
+  return async (czxid, listener) => {
+    if ((await watched) !== czxid || hasFired) return false
+    onEvent = listener
+    return true
+  }
+}
+
 /**
  * Reports a node's changes and its deletion until `isOver` returns true. Resolves after the first read. Never rejects.
  *
@@ -39,7 +59,7 @@ export interface Ending {
  * watch event, either between two one-shot watches or while the replica was catching up from a snapshot.
  *
  * `getData` is used because it leaves no watch on a missing node. A session that has reached its watch limit polls
- * instead, backing off to every two seconds.
+ * instead, backing off to every two seconds. A valid `earlyWatch` replaces the first read and its `onData`.
  */
 export function followNode(
   context: Pick<RecipeContext, 'clock'>,
@@ -47,6 +67,7 @@ export function followNode(
   { path, czxid }: NodeIdentity,
   { onGone, onData }: NodeEvents,
   { isOver, signal }: Ending,
+  earlyWatch?: EarlyWatch,
 ): Promise<void> {
   return new Promise((resolve) => {
     const listener: WatchListener = ({ type }) => {
@@ -78,7 +99,8 @@ export function followNode(
       }
       resolve()
     }
-    void check()
+    if (earlyWatch === undefined) void check()
+    else void earlyWatch(czxid, listener).then((isWatching) => (isWatching ? resolve() : check()))
   })
 }
 

@@ -8,6 +8,7 @@ import { throwIfAborted } from '../../system/aborts.ts'
 import { stopWaiting, untilAborted } from '../../system/bounded-waits.ts'
 import { isConflict } from '../common/failures.ts'
 import { isClosed } from '../common/lifetime.ts'
+import type { EarlyWatch } from '../common/node-watch.ts'
 import { below, parentOf } from '../common/paths.ts'
 import { retryThroughOutages } from '../common/retries.ts'
 import { watchConsumer } from '../common/stall-warnings.ts'
@@ -26,6 +27,7 @@ export interface ItemClaim {
    * created in one transaction.
    */
   readonly token: bigint
+  readonly earlyWatch?: EarlyWatch | undefined
 }
 
 /** The id, delivery counts and lazily decoded value of an item. */

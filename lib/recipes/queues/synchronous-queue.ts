@@ -140,7 +140,8 @@ export class SynchronousQueue<V> {
     return await this.#handOver('take', options, (signals) =>
       takeOrWait(this.#taker, this.#waitQueue, signals.wait, {
         freesSpace: true,
-        takeAtOnce: async (session, waiting) => (waiting > 0 ? undefined : this.#takeFree(session, signals)),
+        takeAtOnce: async (session, countWaiting) =>
+          (await countWaiting()) > 0 ? undefined : this.#takeFree(session, signals),
         takeFirst: (waiter, watch) => this.#takeFirst(waiter, watch, signals),
       }),
     )

@@ -89,6 +89,8 @@ describe('a take that has timed out on an empty queue', () => {
     await using fleet = await startRemote()
     for (let timeoutMs = 1; timeoutMs < 15 * roundTripMs; timeoutMs += roundTripMs) {
       const queue = fleet.client.queue(`/${timeoutMs}`)
+      // With its folder in place, the put is a single write, which precedes the take's reads.
+      await fleet.until(fleet.client.create(`/${timeoutMs}/items`, undefined, { parents: true }))
       await fleet.until(codeOf(queue.take({ timeoutMs })).then(() => Promise.all([queue.put(1), queue.take()])))
       const line = await fleet.until(fleet.client.exists(`/${timeoutMs}/line`))
       // Each waiter raises the version twice.
