@@ -8,6 +8,7 @@ import type { connect } from '../../adapters/clients/client.ts'
 import type * as clients from '../../adapters/clients/index.ts'
 import type { FileStorage } from '../../adapters/storage-file/index.ts'
 import type { joinEnsemble } from '../../lib/index.ts'
+import type * as recipes from '../../lib/recipes/index.ts'
 import type * as testing from '../../lib/testing/index.ts'
 
 /**
@@ -105,6 +106,10 @@ export async function releasedWithClients(release: string): Promise<ReleaseWithC
 
 export async function releasedTesting(release: string): Promise<typeof testing> {
   return (await load(release, ['lib/testing/index.js'])) as typeof testing
+}
+
+export async function releasedRecipes(release: string): Promise<typeof recipes> {
+  return (await load(release, ['lib/recipes/index.js'])) as typeof recipes
 }
 
 export interface Output {

@@ -1,0 +1,76 @@
+/**
+ * What an uncontended call waits for: commits on a follower of three, and round trips from a remote client. On a real
+ * network these counts are its latency, which no benchmark over loopback shows.
+ */
+import assert from 'node:assert/strict'
+import type { Client } from '../../../lib/index.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { Fleet } from '../remote/fleet.ts'
+
+const oneWayMs = 5
+
+/** `id` differs in each call. */
+type Call = (client: Client, id: string) => Promise<unknown>
+
+const costs: Readonly<Record<string, readonly [commits: number, roundTrips: number, Call]>> = {
+  setData: [1, 1, (c) => c.setData('/node', 1)],
+  'create with parents': [1, 1, (c, id) => c.create(`/deep/${id}/a`, 1, { parents: true })],
+  lock: [1, 2, (c) => c.lock('/node')],
+  'lock on a new path': [1, 2, (c, id) => c.lock(`/orders/${id}`)],
+  'lock on a new path in a namespace': [1, 2, (c, id) => c.namespace('/app').lock(`/${id}/a`)],
+  'withLock on a new path': [2, 3, (c, id) => c.withLock(`/users/${id}`, () => {})],
+  'lockAll of two new paths': [2, 4, (c, id) => c.lockAll([`/from/${id}`, `/to/${id}`])],
+  'semaphore.acquire': [1, 2, (c) => c.semaphore('/pool', 5).acquire()],
+  'semaphore.acquire on a new path': [1, 2, (c, id) => c.semaphore(`/pools/${id}`, 5).acquire()],
+  'semaphore.tryAcquire': [1, 2, (c) => c.semaphore('/pool', 5).tryAcquire()],
+  runOnce: [3, 6, (c, id) => c.runOnce(id, () => {})],
+  claim: [1, 1, (c, id) => c.claim(id)],
+  'counter.add': [1, 1, (c) => c.counter('/counter').add()],
+  'counter.add on a new path': [1, 1, (c, id) => c.counter(`/counters/${id}`).add()],
+  'keyValue.add': [1, 1, (c) => c.keyValue('store').add('key', 1)],
+  'rateLimit.tryTake': [1, 1, (c) => c.rateLimit('limit', { limit: 100, perMs: 1000 }).tryTake('key')],
+  'topic.publish on a new path': [1, 1, (c, id) => c.topic(`/rooms/${id}`).publish(1)],
+  'queue.put': [1, 1, (c) => c.queue('/queue').put(1)],
+  'queue.take': [1, 3, (c) => c.queue('/queue').take()],
+  'priorityQueue.take': [1, 4, (c) => c.priorityQueue('/urgent').take()],
+  'jobs.submit': [1, 1, (c) => c.jobs('idle').submit(1)],
+}
+
+/** Returns the duration of each row's second call, in round trips. */
+async function measure(client: Client, time: Pick<Fleet, 'now' | 'sleep'>): Promise<Record<string, number>> {
+  await client.create('/node', 0)
+  for (const item of [1, 2, 3])
+    await Promise.all([client.queue('/queue').put(item), client.priorityQueue('/urgent').put(item)])
+  const counts: Record<string, number> = {}
+  for (const [name, [, , call]] of Object.entries(costs))
+    for (const id of ['first', 'second']) {
+      await time.sleep(4 * oneWayMs)
+      const since = time.now
+      const result = await call(client, id)
+      counts[name] = Math.round((time.now - since) / (2 * oneWayMs))
+      await (result as { release?(): Promise<void> } | undefined)?.release?.()
+    }
+  return counts
+}
+
+const column = (index: 0 | 1): Record<string, number> =>
+  Object.fromEntries(Object.entries(costs).map(([name, row]) => [name, row[index]]))
+
+describe('each call waits for a fixed number of', () => {
+  it('commits', async () => {
+    await using ensemble = await createTestEnsemble({
+      size: 3,
+      durable: true,
+      networkDelayMs: oneWayMs,
+      valueEncoding: 'json',
+    })
+    const follower = ensemble.coords.find(({ member }) => member.role === 'follower') as Client
+    assert.deepEqual(await ensemble.until(measure(follower, ensemble)), column(0))
+  })
+
+  it('round trips', async () => {
+    await using fleet = await Fleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
+    const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
+    assert.deepEqual(await fleet.until(measure(client, fleet)), column(1))
+  })
+})
