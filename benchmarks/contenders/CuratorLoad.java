@@ -11,7 +11,8 @@ import org.apache.curator.retry.ExponentialBackoffRetry;
 
 /**
  * Benchmarks Curator's lock with threads that share one client. The argument is the connect string. Each input line is
- * a command, `lock PATH CONTENDERS SECONDS`. The reply has the count, failures, seconds and latencies in microseconds.
+ * a command, `lock PATH CONTENDERS SECONDS` or `write PATH BYTES SECONDS`. The reply has the count, failures,
+ * seconds and latencies in microseconds.
  */
 public class CuratorLoad {
   static String lock(CuratorFramework client, String path, int contenders, double seconds) throws Exception {
@@ -36,6 +37,22 @@ public class CuratorLoad {
       threads.add(thread);
     }
     for (Thread thread : threads) thread.join();
+    return reply(latencies, began);
+  }
+
+  static String write(CuratorFramework client, String path, int bytes, double seconds) throws Exception {
+    byte[] data = new byte[bytes];
+    client.create().orSetData().forPath(path, data);
+    long began = System.nanoTime();
+    List<Integer> latencies = new ArrayList<>();
+    for (long before = began; before < began + (long) (seconds * 1e9); before = System.nanoTime()) {
+      client.setData().forPath(path, data);
+      latencies.add((int) ((System.nanoTime() - before) / 1000));
+    }
+    return reply(latencies, began);
+  }
+
+  static String reply(List<Integer> latencies, long began) {
     StringBuilder line = new StringBuilder().append(latencies.size()).append(" 0 ").append((System.nanoTime() - began) / 1e9);
     for (int latency : latencies) line.append(' ').append(latency);
     return line.toString();
@@ -51,7 +68,10 @@ public class CuratorLoad {
     for (String line = commands.readLine(); line != null; line = commands.readLine()) {
       String[] words = line.split(" ");
       try {
-        System.out.println("ok " + lock(client, words[1], Integer.parseInt(words[2]), Double.parseDouble(words[3])));
+        int count = Integer.parseInt(words[2]);
+        double seconds = Double.parseDouble(words[3]);
+        boolean isWrite = words[0].equals("write");
+        System.out.println("ok " + (isWrite ? write(client, words[1], count, seconds) : lock(client, words[1], count, seconds)));
       } catch (Exception error) {
         System.out.println("error " + error);
       }

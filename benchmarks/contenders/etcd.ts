@@ -3,6 +3,7 @@ import { type ChildProcess, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { freePorts } from '../../test/support/free-ports.ts'
 import { endProcess, hasEnded, removeFolder, scratchFolder, startServer, until } from '../processes.ts'
+import { direct, type Route } from '../relays.ts'
 import type { Contender, ContenderKind, Durability, Load, Operation, Sample } from './contender.ts'
 import { NodeProcess } from './node-load.ts'
 
@@ -13,6 +14,7 @@ const backendBytesMax = 8 * 2 ** 30
 export class EtcdServers {
   readonly ports: readonly number[]
   readonly #peerPorts: readonly number[]
+  #advertisedPorts: readonly number[] = []
   readonly #folder = scratchFolder('etcd')
   readonly #processes: ChildProcess[] = []
   readonly #flags: readonly string[]
@@ -26,8 +28,14 @@ export class EtcdServers {
     this.#flags = durability === 'memory' ? ['--unsafe-no-fsync'] : []
   }
 
-  static async start(durability: Durability, size = 3, firstUnder: readonly string[] = []): Promise<EtcdServers> {
+  static async start(
+    durability: Durability,
+    size = 3,
+    firstUnder: readonly string[] = [],
+    route: Route = direct,
+  ): Promise<EtcdServers> {
     const servers = new EtcdServers(await freePorts(2 * size), durability, firstUnder)
+    servers.#advertisedPorts = await route(servers.#peerPorts)
     for (const index of servers.ports.keys()) servers.restart(index)
     await servers.ready()
     return servers
@@ -44,12 +52,12 @@ export class EtcdServers {
   /** Restarts a member with its arguments and data. */
   restart(index: number): void {
     const urlOf = (port: number | undefined): string => `http://127.0.0.1:${port}`
-    const cluster = this.#peerPorts.map((port, peer) => `m${peer}=${urlOf(port)}`).join(',')
+    const cluster = this.#advertisedPorts.map((port, peer) => `m${peer}=${urlOf(port)}`).join(',')
     const args = [
       ...['--name', `m${index}`, '--data-dir', join(this.#folder, `${index}`)],
       ...['--listen-client-urls', urlOf(this.ports[index]), '--advertise-client-urls', urlOf(this.ports[index])],
       ...['--listen-peer-urls', urlOf(this.#peerPorts[index])],
-      ...['--initial-advertise-peer-urls', urlOf(this.#peerPorts[index])],
+      ...['--initial-advertise-peer-urls', urlOf(this.#advertisedPorts[index])],
       ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
       ...['--quota-backend-bytes', `${backendBytesMax}`, '--log-level', 'error'],
       ...this.#flags,

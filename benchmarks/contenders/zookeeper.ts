@@ -8,6 +8,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { freePorts } from '../../test/support/free-ports.ts'
 import { endProcess, hasEnded, removeFolder, scratchFolder, startServer, until } from '../processes.ts'
+import { direct, type Route } from '../relays.ts'
 import type { Contender, ContenderKind, Durability, Load, Operation, Sample } from './contender.ts'
 import { JavaLoad } from './java-load.ts'
 
@@ -24,6 +25,7 @@ export class ZooKeeperServers {
 
   private constructor(
     allPorts: readonly number[],
+    advertisedPorts: readonly number[],
     durability: Durability,
     heap: readonly string[],
     firstUnder: readonly string[],
@@ -32,10 +34,12 @@ export class ZooKeeperServers {
     const size = allPorts.length / 3
     this.ports = allPorts.slice(0, size)
     this.#flags = [...heap, ...(durability === 'memory' ? ['-Dzookeeper.forceSync=no'] : [])]
-    const servers = this.ports.map(
-      (_, index) => `server.${index + 1}=127.0.0.1:${allPorts[size + index]}:${allPorts[2 * size + index]}`,
-    )
     for (const [index, port] of this.ports.entries()) {
+      // A server listens at the address in its own line.
+      const servers = this.ports.map((_, peer) => {
+        const quorumPort = peer === index ? allPorts[size + peer] : advertisedPorts[peer]
+        return `server.${peer + 1}=127.0.0.1:${quorumPort}:${allPorts[2 * size + peer]}`
+      })
       const home = this.folderOf(index)
       mkdirSync(join(home, 'data'), { recursive: true })
       writeFileSync(join(home, 'data', 'myid'), `${index + 1}`)
@@ -60,8 +64,10 @@ export class ZooKeeperServers {
     size = 3,
     heap: readonly string[] = ['-Xms1g', '-Xmx1g'],
     firstUnder: readonly string[] = [],
+    route: Route = direct,
   ): Promise<ZooKeeperServers> {
-    const servers = new ZooKeeperServers(await freePorts(3 * size), durability, heap, firstUnder)
+    const ports = await freePorts(3 * size)
+    const servers = new ZooKeeperServers(ports, await route(ports.slice(size, 2 * size)), durability, heap, firstUnder)
     for (const index of servers.ports.keys()) servers.restart(index)
     await servers.ready()
     return servers
