@@ -22,6 +22,7 @@ const systems = {
     return {
       set: (turn) => store.set(`key-${turn % 100}`, value, { ttlMs }),
       lock: async (turn) => (await coord.lock(`/locks/${turn % 20}`)).release(),
+      'lock per order': async () => (await coord.lock(`/orders/${crypto.randomUUID()}`)).release(),
       topic: () => topic.publish(value),
       job: () => jobs.submit(value),
       subscribe: () => topic.subscribe(onReceived),

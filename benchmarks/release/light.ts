@@ -9,6 +9,7 @@ import type { Pair } from './difference.ts'
 export const lightOperations: Readonly<Record<string, LightOperation>> = {
   'light load: set': 'set',
   'light load: lock': 'lock',
+  'light load: lock per order': 'lock per order',
   'light load: topic': 'topic',
 }
 

@@ -11,7 +11,7 @@ import type { Row, Sampling, Settings, Workload } from '../workload.ts'
 import { warmUpInTurn } from './in-turn.ts'
 import { type Fleet, type FleetKind, installRivals, onRedis, shared, syncEveryWrite, threeMembers } from './redis.ts'
 
-export type LightOperation = 'idle' | 'set' | 'lock' | 'topic' | 'job'
+export type LightOperation = 'idle' | 'set' | 'lock' | 'lock per order' | 'topic' | 'job'
 
 const program = new URL('../contenders/light-load.mjs', import.meta.url)
 const perSecond = 100
@@ -54,7 +54,7 @@ class LightLoad {
   async #perform(command: 'warmUp' | 'run', operation: LightOperation, seconds: number): Promise<number> {
     if (operation === 'idle') return sleep(seconds * 1000, seconds)
     const issue = (): Promise<number> => this.#caller.ask<number>(command, { operation, perSecond, seconds })
-    if (operation === 'set' || operation === 'lock') return issue()
+    if (operation === 'set' || operation.startsWith('lock')) return issue()
     const received = (): Promise<number> => this.#receiver.ask<number>('received')
     const [before, count] = [await received(), await issue()]
     await until(`every ${operation} is received`, async () => (await received()) >= before + count)
