@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import type { Sampling } from '../workload.ts'
 import { type LightOperation, measureLightLoad } from '../workloads/light-load.ts'
-import { Fleet, type FleetKind } from '../workloads/redis.ts'
+import { type FleetKind, WorkerFleet } from '../workloads/redis.ts'
 import type { Pair } from './difference.ts'
 
 export const lightOperations: Readonly<Record<string, LightOperation>> = {
@@ -22,7 +22,9 @@ export async function compareLightLoad(
   const kinds = builds.map(
     (build): FleetKind =>
       (share, program) =>
-        new Fleet(build, 'embedded', () => ({ options: { share }, build: pathToFileURL(build).href })).start(program),
+        new WorkerFleet(build, 'embedded', () => ({ options: { share }, build: pathToFileURL(build).href })).start(
+          program,
+        ),
   )
   const rows = await measureLightLoad(kinds, operations, sampling)
   return operations.map((operation) => {

@@ -7,13 +7,13 @@ import { cpuNanoseconds, until } from '../processes.ts'
 import { quantile } from '../statistics.ts'
 import { transposed } from '../windows.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
-import { type Fleet, installRivals, onRedis, shared, threeMembers, withFleet } from './redis.ts'
+import { installRivals, onRedis, shared, threeMembers, type WorkerFleet, withFleet } from './redis.ts'
 
 const warmUpRate = 5_000
 const rates = [150, 5_000]
 
 /** Fails unless every process receives every message. */
-async function measureWindow(fleet: Fleet, perSecond: number, seconds: number): Promise<Record<string, number>> {
+async function measureWindow(fleet: WorkerFleet, perSecond: number, seconds: number): Promise<Record<string, number>> {
   const count = Math.ceil(perSecond * seconds)
   const { processes, pids } = fleet
   const before = cpuNanoseconds(pids)

@@ -3,7 +3,7 @@ import type { Sample } from '../contenders/contender.ts'
 import { until } from '../processes.ts'
 import type { Row, Settings, Workload } from '../workload.ts'
 import { inTurn } from './in-turn.ts'
-import { type Fleet, installRivals, onRedis, shared, syncEveryWrite, threeMembers, withFleet } from './redis.ts'
+import { installRivals, onRedis, shared, syncEveryWrite, threeMembers, type WorkerFleet, withFleet } from './redis.ts'
 
 const mails = { name: 'mails', outstanding: 100 }
 const echo = { name: 'echo', outstanding: 100, bytes: 200 }
@@ -15,7 +15,7 @@ const loads: Readonly<Record<string, readonly [command: string, message: object]
 }
 
 /** Runs a load, and waits for its last jobs, so that their cost does not count towards the next load. */
-async function runLoad(fleet: Fleet, command: string, message: object): Promise<Sample> {
+async function runLoad(fleet: WorkerFleet, command: string, message: object): Promise<Sample> {
   const sample = await fleet.askAll(command, message)
   await until('every job has run', async () => {
     const counts = await Promise.all(fleet.processes.map((process) => process.ask<number>('unfinished')))

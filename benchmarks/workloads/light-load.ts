@@ -9,7 +9,15 @@ import type { NodeProcess } from '../contenders/node-load.ts'
 import { cpuNanoseconds, removeFolder, scratchFolder, until } from '../processes.ts'
 import type { Row, Sampling, Settings, Workload } from '../workload.ts'
 import { warmUpInTurn } from './in-turn.ts'
-import { type Fleet, type FleetKind, installRivals, onRedis, shared, syncEveryWrite, threeMembers } from './redis.ts'
+import {
+  type FleetKind,
+  installRivals,
+  onRedis,
+  shared,
+  syncEveryWrite,
+  threeMembers,
+  type WorkerFleet,
+} from './redis.ts'
 
 export type LightOperation = 'idle' | 'set' | 'lock' | 'lock per order' | 'topic' | 'job'
 
@@ -17,18 +25,18 @@ const program = new URL('../contenders/light-load.mjs', import.meta.url)
 const perSecond = 100
 
 class LightLoad {
-  readonly fleet: Fleet
+  readonly fleet: WorkerFleet
   readonly #caller: NodeProcess
   readonly #receiver: NodeProcess
 
-  private constructor(fleet: Fleet, caller: NodeProcess, receiver: NodeProcess) {
+  private constructor(fleet: WorkerFleet, caller: NodeProcess, receiver: NodeProcess) {
     this.fleet = fleet
     this.#caller = caller
     this.#receiver = receiver
   }
 
   /** Most processes are neither the leader nor the host of a shared member, so two such processes do the work. */
-  static async of(fleet: Fleet): Promise<LightLoad> {
+  static async of(fleet: WorkerFleet): Promise<LightLoad> {
     const ordinary: NodeProcess[] = []
     for (const process of fleet.processes) if (!(await process.ask<boolean>('isLeaderOrHost'))) ordinary.push(process)
     return new LightLoad(fleet, ordinary[0] as NodeProcess, ordinary[1] as NodeProcess)

@@ -5,17 +5,17 @@ import { logOutages } from '../../../lib/join/log-outages.ts'
 import { FirstContact } from '../../../lib/remote/client/first-contact.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const blamesSlowness = /^(?!.*no quorum).*slow/
 
-function hangDisks(fleet: Fleet): void {
+function hangDisks(fleet: VirtualFleet): void {
   for (const { disk } of fleet.machines) disk.syncMs = (): number => 60_000
 }
 
 describe('the cause in a message about a delay @slow', () => {
   it('is a slow link or disk if a read times out although there is a quorum', async () => {
-    await using fleet = await Fleet.start({ durable: true })
+    await using fleet = await VirtualFleet.start({ durable: true })
     const coord = fleet.machine.coord as Coord
     hangDisks(fleet)
     coord.create('/a').catch(() => {})
@@ -23,14 +23,14 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it('is the quorum if there is none', async () => {
-    await using fleet = await Fleet.start({ join: { requestTimeoutMs: 2_000 } })
+    await using fleet = await VirtualFleet.start({ join: { requestTimeoutMs: 2_000 } })
     fleet.separate(fleet.machine)
     await fleet.advance(3_000)
     await assert.rejects(fleet.until((fleet.machine.coord as Coord).create('/a')), /this member has no quorum/)
   })
 
   it('is an outage that has only just ended', async () => {
-    await using fleet = await Fleet.start({ durable: true, join: { sessionTimeoutMs: 30_000 } })
+    await using fleet = await VirtualFleet.start({ durable: true, join: { sessionTimeoutMs: 30_000 } })
     const coord = fleet.machine.coord as Coord
     fleet.separate(fleet.machine)
     await fleet.advance(8_000)
@@ -46,7 +46,7 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it("is the session's own burst if a lock waits behind it", async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const coord = fleet.machine.coord as Coord
     for (const { name } of fleet.machines) fleet.world.network.narrow(fleet.machine.name, name, 250)
     for (let index = 0; index < 50; index += 1) coord.create(`/${index}`, new Uint8Array(30_000)).catch(() => {})
@@ -67,7 +67,7 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it('is the connection if an upload outlasts the lease', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const { client, process } = fleet.connect()
     await fleet.until(client.sync())
     fleet.world.network.narrow(process.name, fleet.machine.name, 10)
@@ -76,7 +76,7 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it('is the session if its replacement waits although there is a quorum', async () => {
-    await using fleet = await Fleet.start({ durable: true })
+    await using fleet = await VirtualFleet.start({ durable: true })
     using warnings = capturedWarnings()
     logOutages(fleet.machine.coord as Coord)
     hangDisks(fleet)
@@ -86,7 +86,7 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it('is the connection if a disconnected client cannot acquire a lock', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const remote = fleet.connect()
     await fleet.until(remote.client.sync())
     fleet.isolate(remote)
@@ -96,14 +96,14 @@ describe('the cause in a message about a delay @slow', () => {
   })
 
   it('is a slow link or disk if a free lock cannot be acquired in time', async () => {
-    await using fleet = await Fleet.start({ durable: true })
+    await using fleet = await VirtualFleet.start({ durable: true })
     hangDisks(fleet)
     await assert.rejects(fleet.until((fleet.machine.coord as Coord).lock('/lock', { timeoutMs: 500 })), blamesSlowness)
   })
 
   for (const isRemote of [false, true])
     it(`is close() if it cuts short a call of ${isRemote ? 'a remote' : 'a local'} session`, async () => {
-      await using fleet = await Fleet.start({ durable: true })
+      await using fleet = await VirtualFleet.start({ durable: true })
       const client = isRemote ? fleet.connect().client : (fleet.machine.coord as Coord)
       const session = await fleet.until(client.openSession())
       hangDisks(fleet)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Client, JobRun } from '../../../lib/index.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { advanceUntil } from '../../support/until.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 import { overFrames } from '../modes/over-frames.ts'
 import { overThread } from '../modes/over-thread.ts'
 
@@ -257,7 +257,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
 
 describe('the lost session of a remote client @slow', () => {
   it('is ended by another member if the client fails over while a callback is stopping', async () => {
-    await using fleet = await Fleet.start({ durable: true })
+    await using fleet = await VirtualFleet.start({ durable: true })
     const { client } = fleet.connect()
     const stop = new AbortController()
     void client.withLock('/lock', () => once(stop.signal, 'abort'))
@@ -276,7 +276,7 @@ describe('the lost session of a remote client @slow', () => {
 
   for (const seed of [1, 2, 3, 4])
     it(`has ended when the client connects, although the leader crashes meanwhile (seed ${seed})`, async () => {
-      await using fleet = await Fleet.start({ seed, durable: true, delayMs: { min: 5, max: 40 } })
+      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 5, max: 40 } })
       const { client } = fleet.connect()
       await fleet.until(client.create('/worker', undefined, ephemeral))
       for (const machine of fleet.machines) fleet.crash(machine)

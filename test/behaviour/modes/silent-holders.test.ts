@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import type { SessionId } from '../../../lib/core/tree/session-id.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 import { Threaded } from '../../unit/thread/threaded.ts'
 
 const sessionTimeoutMs = 10_000
@@ -91,7 +91,7 @@ describe('a disconnected lock holder @slow', () => {
     ['a remote process', 3],
   ] as const)
     it(`keeps its lock for the documented time when the ensemble member runs in ${place}`, async () => {
-      await using fleet = await Fleet.start({ members, delayMs, durable: true })
+      await using fleet = await VirtualFleet.start({ members, delayMs, durable: true })
       const holder = fleet.connect({ sessionTimeoutMs })
       const seconds = await shortest({
         take: () => fleet.until(holder.client.lock('/lock')),
@@ -103,7 +103,7 @@ describe('a disconnected lock holder @slow', () => {
     })
 
   it('keeps its session for the documented time when it uses the ZooKeeper protocol gateway', async () => {
-    await using fleet = await Fleet.start({ members: 3, delayMs })
+    await using fleet = await VirtualFleet.start({ members: 3, delayMs })
     const { coord, member } = fleet.machines[0] ?? {}
     assert.ok(coord !== undefined && member !== undefined)
     let least = Number.POSITIVE_INFINITY

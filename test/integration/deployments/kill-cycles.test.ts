@@ -6,7 +6,7 @@
 
 import { Prng } from '../../simulation/core/prng.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { type App, Fleet } from '../processes/fleet.ts'
+import { type App, AppFleet } from '../processes/fleet.ts'
 
 const cycles = Number(process.env['CYCLES'] ?? 200)
 const seed = firstSeed()
@@ -14,9 +14,9 @@ const ensembles = 4
 /** The delay between the writes of a process, which leaves CPU time for the other processes. */
 const paceMs = 15
 
-async function kill(ensemble: number, count: number): Promise<Fleet> {
+async function kill(ensemble: number, count: number): Promise<AppFleet> {
   const random = new Prng(seed, `kills ${ensemble}`)
-  await using fleet = new Fleet(ensemble % 2 === 0 ? 'level' : 'file')
+  await using fleet = new AppFleet(ensemble % 2 === 0 ? 'level' : 'file')
   await fleet.start(paceMs)
   for (let cycle = 0; cycle < count; cycle++) {
     await fleet.progress(10)

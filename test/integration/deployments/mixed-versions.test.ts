@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
 import { Bundle, built } from '../../support/bundle.ts'
-import { type App, Fleet } from '../processes/fleet.ts'
+import { type App, AppFleet } from '../processes/fleet.ts'
 import { until } from '../sockets/fixture.ts'
 
 const source = 'test/integration/processes/app.ts'
@@ -25,7 +25,7 @@ describe('feature level rollout', () => {
   })
   after(() => bundle[Symbol.dispose]())
 
-  async function replace(fleet: Fleet, index: number, build: string): Promise<void> {
+  async function replace(fleet: AppFleet, index: number, build: string): Promise<void> {
     await fleet.apps[index]?.end()
     await fleet.launchWriter(index, 0, build)
     await fleet.progress(10)
@@ -33,7 +33,7 @@ describe('feature level rollout', () => {
   }
 
   it('allows a downgrade until every voter runs the new build, and rejects the old build afterwards', async () => {
-    await using fleet = new Fleet('none', 3, current)
+    await using fleet = new AppFleet('none', 3, current)
     await fleet.start()
     await fleet.leader()
     await replace(fleet, 0, newer)
@@ -56,7 +56,7 @@ describe('feature level rollout', () => {
   })
 
   it('refuses to open a store that was written at an unsupported feature level', async () => {
-    await using fleet = new Fleet('level', 1, newer)
+    await using fleet = new AppFleet('level', 1, newer)
     await fleet.start()
     await fleet.progress(10)
     await fleet.apps[0]?.end()

@@ -7,14 +7,14 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Prng } from '../../simulation/core/prng.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { type App, Fleet } from '../processes/fleet.ts'
+import { type App, AppFleet } from '../processes/fleet.ts'
 
 const rounds = (short: number): number => Number(process.env['ROUNDS'] ?? short)
 const paceMs = rounds(0) > 5 ? 10 : 0
 const seed = firstSeed()
 
-async function withFleet(size: number, run: (fleet: Fleet) => Promise<void>): Promise<void> {
-  await using fleet = new Fleet('none', size)
+async function withFleet(size: number, run: (fleet: AppFleet) => Promise<void>): Promise<void> {
+  await using fleet = new AppFleet('none', size)
   await fleet.start(paceMs)
   await fleet.progress(20)
   await run(fleet)

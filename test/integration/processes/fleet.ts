@@ -25,10 +25,10 @@ const script = await built('test/integration/processes/app.ts')
 
 export class App {
   readonly #child: ChildProcess
-  readonly #fleet: Fleet
+  readonly #fleet: AppFleet
   readonly #waiting: { readonly type: string; resolve(answer: Answer): void }[] = []
 
-  constructor(fleet: Fleet, script: string) {
+  constructor(fleet: AppFleet, script: string) {
     this.#fleet = fleet
     this.#child = startProgram(script)
     this.#child.on('message', (answer: Answer) => {
@@ -77,7 +77,7 @@ export class App {
 /** The store of a fleet: none, LevelDB, or files. */
 export type FleetStore = 'none' | 'level' | 'file'
 
-export class Fleet implements AsyncDisposable {
+export class AppFleet implements AsyncDisposable {
   readonly acknowledged: Map<string, string> = new Map()
   readonly apps: (App | undefined)[] = []
   /** The member that reported itself as leader in each epoch. */

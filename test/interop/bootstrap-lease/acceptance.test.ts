@@ -12,7 +12,7 @@ import { Bundle } from '../../support/bundle.ts'
 import { retryAfterStall } from '../../support/stalls.ts'
 import { ApiServer, leasesPath } from './api-server.ts'
 import { archiveProgram, exampleProgram, runArchiveExample, runExample } from './examples.ts'
-import { type Features, Fleet, type FleetOptions, fleetPrograms } from './fleet.ts'
+import { type Features, type FleetOptions, fleetPrograms, ReplicaFleet } from './fleet.ts'
 import { PostgresServer } from './postgres-server.ts'
 import { isInstalled, requireStore, type StoreKind } from './programs.ts'
 import { deploysAndCrashes, outagesAndPartitions, surgeDeploys } from './scenarios.ts'
@@ -67,7 +67,7 @@ describe('interchangeable replicas with a bootstrap lease', function () {
     planned.set(test, { kind, run })
   }
 
-  const stagesOf = ({ results }: Fleet): string[] =>
+  const stagesOf = ({ results }: ReplicaFleet): string[] =>
     process.env['STAGES']
       ? results.map(({ title, outcome, pauseMs }) => `${title}: ${outcome}, lock paused for ${Math.round(pauseMs)} ms`)
       : []
@@ -97,13 +97,13 @@ describe('interchangeable replicas with a bootstrap lease', function () {
   for (const [title, kind, features, byDefault] of variants)
     for (const [faults, scenario] of Object.entries(scenarios).filter(([, run]) => isFull || run === byDefault))
       concurrentTest(`never give a lock two holders during ${faults} (${title})`, kind, async (store) => {
-        await using fleet = new Fleet({ ...store, ...features, bundle, restMs: 600 })
+        await using fleet = new ReplicaFleet({ ...store, ...features, bundle, restMs: 600 })
         await scenario(fleet)
         return stagesOf(fleet).join('\n')
       })
 
   concurrentTest(`lose no data in ${deployCount} surge deploys of three busy replicas`, 'postgres', async (store) => {
-    await using fleet = new Fleet({ ...store, bundle, restMs: 50 })
+    await using fleet = new ReplicaFleet({ ...store, bundle, restMs: 50 })
     await surgeDeploys(fleet, deployCount)
     const pauseMs = Math.max(...fleet.results.slice(1).map((result) => result.pauseMs))
     return [...stagesOf(fleet), `the longest lock pause was ${Math.round(pauseMs)} ms`].join('\n')

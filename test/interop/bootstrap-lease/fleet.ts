@@ -56,7 +56,7 @@ export interface StageResult {
   readonly pauseMs: number
 }
 
-export class Fleet implements AsyncDisposable {
+export class ReplicaFleet implements AsyncDisposable {
   readonly options: FleetOptions
   readonly results: StageResult[] = []
   /** The replicas that formed the ensemble at the end of the last stage. */

@@ -1,14 +1,14 @@
 /** The deploys and faults of the acceptance tests. Each scenario begins with an empty lease and no replicas. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Fleet, Replica } from './fleet.ts'
+import type { Replica, ReplicaFleet } from './fleet.ts'
 import { replaceAfterMs } from './settings.ts'
 
 type Change = () => Promise<readonly Replica[]>
 
 /** Starts new replicas, waits until they are ready, and then stops all old replicas at once. */
 const surge =
-  (fleet: Fleet, count: number): Change =>
+  (fleet: ReplicaFleet, count: number): Change =>
   async () => {
     const next = await fleet.start(count)
     await fleet.until('the new replicas are ready', () => next.every(({ view }) => view?.isServing))
@@ -17,11 +17,11 @@ const surge =
   }
 
 const scaleUp =
-  (fleet: Fleet, count: number): Change =>
+  (fleet: ReplicaFleet, count: number): Change =>
   async () => [...fleet.replicas, ...(await fleet.start(count - fleet.replicas.length))]
 
 const scaleDown =
-  (fleet: Fleet, count: number, signal: 'SIGTERM' | 'SIGKILL'): Change =>
+  (fleet: ReplicaFleet, count: number, signal: 'SIGTERM' | 'SIGKILL'): Change =>
   async () => {
     await fleet.stop(fleet.replicas.slice(count), signal)
     return fleet.replicas.slice(0, count)
@@ -29,7 +29,7 @@ const scaleDown =
 
 /** Stops all replicas at once, and then starts `count` new replicas. */
 const recreate =
-  (fleet: Fleet, count: number, signal: 'SIGTERM' | 'SIGKILL'): Change =>
+  (fleet: ReplicaFleet, count: number, signal: 'SIGTERM' | 'SIGKILL'): Change =>
   async () => {
     // If a remote client held a lock, the last member could not mark the lease as closed.
     if (signal === 'SIGTERM') await fleet.stopClient()
@@ -37,13 +37,13 @@ const recreate =
     return fleet.start(count)
   }
 
-export async function surgeDeploys(fleet: Fleet, count: number): Promise<void> {
+export async function surgeDeploys(fleet: ReplicaFleet, count: number): Promise<void> {
   await fleet.stage('three replicas start at once', ['first'], scaleUp(fleet, 3))
   for (let deploy = 1; deploy <= count; deploy += 1)
     await fleet.stage(`surge deploy ${deploy}`, ['same'], surge(fleet, 3))
 }
 
-export async function deploysAndCrashes(fleet: Fleet): Promise<void> {
+export async function deploysAndCrashes(fleet: ReplicaFleet): Promise<void> {
   await surgeDeploys(fleet, 1)
   await fleet.stage('scale down to one', ['same'], scaleDown(fleet, 1, 'SIGTERM'))
   await fleet.stage('surge deploy of one', ['same'], surge(fleet, 1))
@@ -56,7 +56,7 @@ export async function deploysAndCrashes(fleet: Fleet): Promise<void> {
   await fleet.stage('all are killed', ['lost, empty'], recreate(fleet, 1, 'SIGKILL'))
 }
 
-export async function outagesAndPartitions(fleet: Fleet): Promise<void> {
+export async function outagesAndPartitions(fleet: ReplicaFleet): Promise<void> {
   await surgeDeploys(fleet, 0)
   await fleet.stage('a long outage of the store', ['same'], async () => {
     fleet.setAccess(fleet.replicas, { isCut: true })

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { observe } from 'embedded-coord/adapters/metrics'
 import { type MetricObjectWithValues, type MetricValue, Registry } from 'prom-client'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { Fleet, type FleetOptions } from '../../unit/remote/fleet.ts'
+import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 export const rulesFile = 'examples/monitoring/alert-rules.yaml'
 const intervalS = 15
@@ -19,19 +19,19 @@ const asked = new Set(
 type Sampled = MetricObjectWithValues<MetricValue<string>>
 
 export class Recording implements AsyncDisposable {
-  readonly fleet: Fleet
+  readonly fleet: VirtualFleet
   /** The samples of each series, by its name and labels. */
   readonly #series = new Map<string, string[]>()
   readonly #registries = new Map<Machine, Registry>()
   #count = 0
 
-  private constructor(fleet: Fleet) {
+  private constructor(fleet: VirtualFleet) {
     this.fleet = fleet
     for (const machine of fleet.machines) this.#observe(machine)
   }
 
   static async start(options: FleetOptions = {}): Promise<Recording> {
-    return new Recording(await Fleet.start({ delayMs: { min: 0, max: 2 }, ...options }))
+    return new Recording(await VirtualFleet.start({ delayMs: { min: 0, max: 2 }, ...options }))
   }
 
   get machines(): readonly Machine[] {

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { type Client, type Coord, setWarningHandler } from '../../../lib/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 import { exceptions } from './interrupted/exceptions.ts'
 import type { Step } from './interrupted/interruptions.ts'
 import { situations } from './interrupted/situations.ts'
@@ -50,7 +50,7 @@ describe('an aborted call leaves no watch, ephemeral node or session', () => {
 
   for (const [name, call] of Object.entries(calls))
     it(name, async () => {
-      await using fleet = await Fleet.start({ members: 1, delayMs: { min: 2, max: 2 } })
+      await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 2, max: 2 } })
       const client = fleet.connect({ valueEncoding: 'json' }).client as Client
       let controller = new AbortController()
       let requestsLeft = 0

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type Client, type Coord, setWarningHandler } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const outstandingCallsMax = 1100
 const count = 1500
@@ -11,7 +11,7 @@ const options = {
   limits: { session: { ...defaultLimits.session, outstandingCallsMax } },
 } as const
 
-async function openAll<T>(fleet: Fleet, open: (name: string) => Promise<T>): Promise<T[]> {
+async function openAll<T>(fleet: VirtualFleet, open: (name: string) => Promise<T>): Promise<T[]> {
   const opened: T[] = []
   for (let start = 0; start < count; start += 100)
     opened.push(
@@ -40,7 +40,7 @@ describe('a session with more handles than outstanding calls', () => {
 
   for (const [title, [dueMs, open]] of Object.entries(checks))
     it(`accepts writes while it ${title}`, async () => {
-      await using fleet = await Fleet.start(options)
+      await using fleet = await VirtualFleet.start(options)
       const coord = fleet.machine.coord as Coord
       await openAll(fleet, (name) => open(coord, name))
       await fleet.advance(dueMs - 500)
@@ -58,7 +58,7 @@ describe('a session with more handles than outstanding calls', () => {
     })
 
   it('moves to another member, and keeps its lock and its messages', async () => {
-    await using fleet = await Fleet.start(options)
+    await using fleet = await VirtualFleet.start(options)
     const client = fleet.connect({ valueEncoding: 'json' }).client as Client
     const lock = await fleet.until(client.lock('/lock'))
     let received = 0
@@ -71,7 +71,7 @@ describe('a session with more handles than outstanding calls', () => {
   })
 
   it('is replaced without ending a stream', async () => {
-    await using fleet = await Fleet.start(options)
+    await using fleet = await VirtualFleet.start(options)
     const coord = fleet.machine.coord as Coord
     const streams = await openAll(fleet, async () => {
       const stream = coord.watch('/flag')[Symbol.asyncIterator]()

@@ -1,12 +1,12 @@
 /** A remote client applies flow control, however many calls the application makes. */
 import assert from 'node:assert/strict'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const mebibyte = 2 ** 20
 
 describe('a remote client', () => {
   it('limits unacknowledged writes in flight to its flow control window', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     /** The value size of each call sent. */
     const bytes: number[] = []
     let received = 0
@@ -39,7 +39,7 @@ describe('a remote client', () => {
   })
 
   it('restores its watches in batches after a failover and receives the missed events', async () => {
-    await using fleet = await Fleet.start({ members: 3 })
+    await using fleet = await VirtualFleet.start({ members: 3 })
     const parts: number[] = []
     const { client } = fleet.connect({
       misspeak: (frame) => {
@@ -67,7 +67,7 @@ describe('a remote client', () => {
   })
 
   it('batches timeout checks instead of setting a timer for each overdue call', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const process = fleet.connect({ requestTimeoutMs: 1_000 })
     const { client } = process
     await fleet.until(client.create('/n'))

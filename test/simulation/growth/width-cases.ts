@@ -1,11 +1,11 @@
 /** Many waiters and many names cost no more than their number. Each scenario runs at two sizes, and its work is counted. */
 import assert from 'node:assert/strict'
 import { type Client, type Coord, type Lock, setWarningHandler } from '../../../lib/index.ts'
-import { Fleet, type FleetOptions } from '../../unit/remote/fleet.ts'
+import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
 import { WorkCounter } from './work-counter.ts'
 
 interface Scene {
-  readonly fleet: Fleet
+  readonly fleet: VirtualFleet
   readonly coord: Coord
   readonly count: number
   /** Calls `make` concurrently with each index below `count`. */
@@ -16,7 +16,7 @@ interface Scene {
 
 const counter = new WorkCounter()
 const nothing = (): void => {}
-const connect = (fleet: Fleet): Client => fleet.connect({ valueEncoding: 'json' }).client as Client
+const connect = (fleet: VirtualFleet): Client => fleet.connect({ valueEncoding: 'json' }).client as Client
 
 /** Asserts that no phase costs much more per item at six times the size. */
 async function assertLinear(
@@ -26,7 +26,11 @@ async function assertLinear(
 ): Promise<void> {
   const costs = new Map<string, number[]>()
   for (const count of [small, 6 * small]) {
-    await using fleet = await Fleet.start({ members: 1, ...options, join: { valueEncoding: 'json', ...options.join } })
+    await using fleet = await VirtualFleet.start({
+      members: 1,
+      ...options,
+      join: { valueEncoding: 'json', ...options.join },
+    })
     await scenario({
       fleet,
       coord: fleet.machine.coord as Coord,

@@ -10,7 +10,7 @@ import type { Coord } from '../../../lib/coord/coord.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { HolderFiles } from '../../../lib/runtime/grace/holder-files.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { Fleet, type FleetOptions } from '../../unit/remote/fleet.ts'
+import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
 import { endpoint, lockAndIsolate, options, runCopyElsewhere, takeOver } from '../../unit/remote/restarts.ts'
 
 const holderTimeoutMs = 1500
@@ -18,7 +18,7 @@ const holderTimeoutMs = 1500
 interface Scenario extends Pick<FleetOptions, 'members' | 'durable'> {
   readonly title: string
   /** Gives a client the lock, and returns the lock and the store contents for the next start. */
-  readonly prepare: (fleet: Fleet) => Promise<{ lock: Lock; store?: ReturnType<Machine['disk']['image']> }>
+  readonly prepare: (fleet: VirtualFleet) => Promise<{ lock: Lock; store?: ReturnType<Machine['disk']['image']> }>
   /** Runs in each new process, after it has joined. */
   readonly serve?: (coord: Coord<unknown>) => void
   readonly keepsState?: boolean
@@ -95,7 +95,7 @@ function observed(files: HolderFiles, machine: Machine, onStep: () => void): Hol
 /** Returns whether the member reached the step before it acquired the lock. */
 async function killAtStep(scenario: Scenario, fatalStep: number): Promise<boolean> {
   const { members = 1, durable = false, prepare, serve, keepsState = false } = scenario
-  await using fleet = await Fleet.start({ members, durable, join: options })
+  await using fleet = await VirtualFleet.start({ members, durable, join: options })
   const { machine, machines } = fleet
   const { lock, store } = await prepare(fleet)
   for (const each of machines) fleet.crash(each)

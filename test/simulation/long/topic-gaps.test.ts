@@ -11,7 +11,7 @@ import type { Client } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const window = { changes: 200, bytes: 256 * 1024 }
 const topics = ['/topics/a', '/topics/b', '/topics/a/message']
@@ -38,7 +38,7 @@ async function subscribe(client: Client<Message>, recursive: boolean): Promise<u
 
 async function runSeed(seed: number): Promise<void> {
   const random = new Random(seed, 'topic gaps')
-  await using fleet = await Fleet.start({
+  await using fleet = await VirtualFleet.start({
     seed,
     durable: random.chance(0.5),
     delayMs: { min: 0, max: random.pick([0, 3, 15]) },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { chaos } from '../../unit/remote/chaos.ts'
-import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 describe('remote clients under simulated random faults', () => {
   it('never hold the same lock at once, and apply each write exactly once', async () => {
@@ -24,7 +24,7 @@ describe('remote clients under simulated random faults', () => {
 describe('a remote client’s session lease when heartbeat acknowledgements are delayed', () => {
   /** Returns how long two clients held the same lock while the first client stalled and was then partitioned. */
   async function overlapMs(misread?: (frame: ItemFrame, now: number) => ItemFrame): Promise<number> {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const one = fleet.connect({ sessionTimeoutMs: 3_000, misread })
     const other = fleet.connect({ sessionTimeoutMs: 3_000, misread })
     const held = await fleet.until(one.client.lock('/lock'))
@@ -44,7 +44,7 @@ describe('a remote client’s session lease when heartbeat acknowledgements are 
   })
 
   it('is not extended by client requests that the follower has not yet reported to the leader', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 1, max: 1 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 1 } })
     const { machines } = fleet
     const leader = machines.find(({ coord }) => coord?.member.role === 'leader')
     let mayBreak = false
@@ -79,7 +79,7 @@ describe('a remote client’s session lease when heartbeat acknowledgements are 
   })
 
   it('starts when the member asks the leader to create the session, not when the leader replies', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 1, max: 1 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 1 } })
     const leader = fleet.machines.find(({ coord }) => coord?.member.role === 'leader')
     const own = fleet.machines.find((machine) => machine !== leader)
     assert.ok(leader && own?.coord)
@@ -96,7 +96,7 @@ describe('a remote client’s session lease when heartbeat acknowledgements are 
   })
 
   it("keeps a new session from becoming 'connected' if the leader's confirmation arrives after the session timeout", async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 1, max: 1 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 1 } })
     const leader = fleet.machines.find(({ coord }) => coord?.member.role === 'leader')
     const own = fleet.machines.find((machine) => machine !== leader)
     assert.ok(leader && own?.coord)

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const sessionTimeoutMs = 20_000
 const seeds = seedsToRun(12)
@@ -16,7 +16,7 @@ describe('under worst-case clock drift', () => {
   async function overlap(isRemote: boolean): Promise<number> {
     let worst = 0
     for (const seed of seeds) {
-      await using fleet = await Fleet.start({ seed, clockDrift: 0.001, join: { sessionTimeoutMs } })
+      await using fleet = await VirtualFleet.start({ seed, clockDrift: 0.001, join: { sessionTimeoutMs } })
       const { machines } = fleet
       const leader = machines.find(({ coord }) => coord?.member.role === 'leader')
       const [one, other] = machines.filter((machine) => machine !== leader)

@@ -1,14 +1,17 @@
 /** The default timeout of `close()` allows for the pacing of earlier writes, within a limit. */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const value = new Uint8Array(30_000)
 const senders = ['leader', 'follower', 'distant client', 'client next to a member'] as const
 
 /** Starts a sender and a bystander that each hold a lock, with a round trip of 600 ms. */
 async function start(sender: (typeof senders)[number]) {
-  const fleet = await Fleet.start({ members: sender === 'distant client' ? 1 : 3, delayMs: { min: 300, max: 300 } })
+  const fleet = await VirtualFleet.start({
+    members: sender === 'distant client' ? 1 : 3,
+    delayMs: { min: 300, max: 300 },
+  })
   const { network } = fleet.world
   const remote = fleet.connect()
   if (sender !== 'distant client')

@@ -12,7 +12,7 @@ import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const timeoutMs = 4000
 const seeds = seedsToRun(2)
@@ -24,7 +24,7 @@ describe('a member that restarts with an empty or outdated store', () => {
       const members = random.pick([1, 1, 3])
       const durable = members === 1 && random.chance(0.6)
       const join = { sessionTimeoutMs: timeoutMs }
-      await using fleet = await Fleet.start({
+      await using fleet = await VirtualFleet.start({
         members,
         seed,
         durable,
@@ -73,7 +73,7 @@ describe('a member that restarts with an empty or outdated store', () => {
   }
 
   it('issues increasing fencing tokens even if all three members are restored from backups', async () => {
-    await using fleet = await Fleet.start({ members: 3, durable: true })
+    await using fleet = await VirtualFleet.start({ members: 3, durable: true })
     const { machines } = fleet
     const restart = async (): Promise<void> => {
       for (const machine of machines) fleet.crash(machine)

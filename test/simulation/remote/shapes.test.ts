@@ -14,7 +14,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
-import { Fleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 import { VirtualHost } from '../../unit/remote/virtual-host.ts'
 
 const timeoutMs = 4000
@@ -36,7 +36,7 @@ interface Instance {
 type Ending = 'killed' | 'closes its server' | 'stands still'
 
 class Service {
-  readonly #fleet: Fleet
+  readonly #fleet: VirtualFleet
   readonly #random: Random
   readonly #host: VirtualHost
   readonly #contenders: Contenders
@@ -48,7 +48,7 @@ class Service {
   readonly #backups = new Map<Machine, ReturnType<Machine['disk']['image']>>()
   #count = 0
 
-  constructor(fleet: Fleet, random: Random, contenders: Contenders) {
+  constructor(fleet: VirtualFleet, random: Random, contenders: Contenders) {
     this.#fleet = fleet
     this.#random = random
     this.#contenders = contenders
@@ -170,7 +170,7 @@ describe('a service that is redeployed with a different topology', () => {
   for (const seed of seeds) {
     it(`never allows two lock holders: seed ${seed}`, async () => {
       const random = new Random(seed, 'shapes')
-      await using fleet = await Fleet.start({ members: 0, seed, delayMs: { min: 0, max: 5 }, clockDrift: 0.001 })
+      await using fleet = await VirtualFleet.start({ members: 0, seed, delayMs: { min: 0, max: 5 }, clockDrift: 0.001 })
       const { world } = fleet
       for (const port of ports) fleet.machines.push(world.addMachine(`port ${port}`, false))
       const contenders = new Contenders(fleet, random)

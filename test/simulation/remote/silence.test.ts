@@ -1,37 +1,38 @@
 /** Tests how a remote client behaves when its member, its connection or the client itself goes silent. */
 import assert from 'node:assert/strict'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const delayMs = { min: 1, max: 5 }
 
 describe('a remote client during repeated outages of 70% of the session timeout', () => {
   for (const sessionTimeoutMs of [2000, 10_000, 600_000]) {
     const silentMs = 0.7 * sessionTimeoutMs
-    const strikes: Readonly<Record<string, (fleet: Fleet, client: RemoteProcess<Uint8Array>) => Promise<void>>> = {
-      'the client stalls': async (fleet, { process }) => {
-        process.pause(silentMs)
-        await fleet.advance(silentMs)
-      },
-      'the member stalls': async (fleet) => {
-        fleet.serving().process.pause(silentMs)
-        await fleet.advance(silentMs)
-      },
-      'the network drops all packets': async (fleet, client) => {
-        fleet.isolate(client)
-        await fleet.advance(silentMs)
-        fleet.world.network.heal()
-      },
-      'the network drops all packets and the connection resets': async (fleet, client) => {
-        fleet.isolate(client)
-        fleet.cut(client)
-        await fleet.advance(silentMs)
-        fleet.world.network.heal()
-      },
-    }
+    const strikes: Readonly<Record<string, (fleet: VirtualFleet, client: RemoteProcess<Uint8Array>) => Promise<void>>> =
+      {
+        'the client stalls': async (fleet, { process }) => {
+          process.pause(silentMs)
+          await fleet.advance(silentMs)
+        },
+        'the member stalls': async (fleet) => {
+          fleet.serving().process.pause(silentMs)
+          await fleet.advance(silentMs)
+        },
+        'the network drops all packets': async (fleet, client) => {
+          fleet.isolate(client)
+          await fleet.advance(silentMs)
+          fleet.world.network.heal()
+        },
+        'the network drops all packets and the connection resets': async (fleet, client) => {
+          fleet.isolate(client)
+          fleet.cut(client)
+          await fleet.advance(silentMs)
+          fleet.world.network.heal()
+        },
+      }
     for (const [what, strike] of Object.entries(strikes))
       it(`keeps its lock with a ${sessionTimeoutMs / 1000} s session timeout when ${what}`, async () => {
-        await using fleet = await Fleet.start({ members: 1, delayMs })
+        await using fleet = await VirtualFleet.start({ members: 1, delayMs })
         const client = fleet.connect({ sessionTimeoutMs })
         const lock = await fleet.until(client.client.lock('/lock'))
         for (let round = 0; round < 8; round += 1) {
@@ -48,7 +49,7 @@ describe('a remote client during repeated outages of 70% of the session timeout'
 
 describe('a client connection', () => {
   it('is never idle long enough for a proxy to close it, even with a long session timeout', async () => {
-    await using fleet = await Fleet.start({ delayMs })
+    await using fleet = await VirtualFleet.start({ delayMs })
     let [last, longest] = [0, 0]
     const client = fleet.connect({
       sessionTimeoutMs: 3_600_000,
@@ -68,7 +69,7 @@ describe('a client connection', () => {
 
   it('fails over in time to complete a call if its member stops responding', async () => {
     for (const sessionTimeoutMs of [20_000, 600_000]) {
-      await using fleet = await Fleet.start({ delayMs })
+      await using fleet = await VirtualFleet.start({ delayMs })
       const { client, process } = fleet.connect<string>({ valueEncoding: 'utf8', sessionTimeoutMs })
       await fleet.until(client.create('/price', 'one'))
       const { id } = client.session
@@ -84,7 +85,7 @@ describe('a client connection', () => {
 
   it('never delays a call beyond its request timeout', async () => {
     for (const requestTimeoutMs of [400, 3000, 10_000]) {
-      await using fleet = await Fleet.start({ delayMs })
+      await using fleet = await VirtualFleet.start({ delayMs })
       const client = fleet.connect({ sessionTimeoutMs: 600_000, requestTimeoutMs })
       await fleet.until(client.client.create('/a'))
       fleet.isolate(client)
@@ -99,7 +100,7 @@ describe('a client connection', () => {
 
 describe('a client whose first failover target has no quorum', () => {
   it('moves on to another member before its lock is lost, on every failover', async () => {
-    await using fleet = await Fleet.start({ members: 5, delayMs })
+    await using fleet = await VirtualFleet.start({ members: 5, delayMs })
     const { client } = fleet.connect()
     const lock = await fleet.until(client.lock('/lock'))
     let [suspendedAt, longest] = [0, 0]
@@ -125,7 +126,7 @@ describe('a client whose first failover target has no quorum', () => {
 
 describe('a remote read after the session has expired', () => {
   it('waits for a new session when a browser tab resumes after a long suspension', async () => {
-    await using fleet = await Fleet.start({ delayMs })
+    await using fleet = await VirtualFleet.start({ delayMs })
     const { client, process } = fleet.connect()
     await fleet.until(client.create('/news', Buffer.from('x')))
     const { id } = client.session
@@ -140,7 +141,7 @@ describe('a remote read after the session has expired', () => {
   })
 
   it('times out if no new session opens, and fails immediately if it is aborted', async () => {
-    await using fleet = await Fleet.start({ delayMs })
+    await using fleet = await VirtualFleet.start({ delayMs })
     const remote = fleet.connect({ sessionTimeoutMs: 4000 })
     await fleet.until(remote.client.sync())
     fleet.isolate(remote)

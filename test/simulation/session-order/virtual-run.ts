@@ -2,7 +2,7 @@
 import type { Client } from '../../../lib/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { Fleet, type RemoteProcess } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 import { type ClientRecord, decode, encode, type Run } from './records.ts'
 import { conclude, planOf, type Scenario, sessionTimeoutMsOf, Workload } from './workload.ts'
 
@@ -12,7 +12,7 @@ export type VirtualMode = 'embedded' | 'remote'
 export async function runVirtual(mode: VirtualMode, scenario: Scenario): Promise<Run> {
   const { seed, fault, rounds, strictOrder } = scenario
   const options = { valueEncoding: 'utf8', sessionTimeoutMs: sessionTimeoutMsOf(scenario), strictOrder } as const
-  await using fleet = await Fleet.start({ seed, durable: true, delayMs: { min: 0.2, max: 3 }, join: options })
+  await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 0.2, max: 3 }, join: options })
   const { machines, world } = fleet
   const random = new Random(seed, 'faults')
   const logs: Run['logs'] = {}

@@ -4,13 +4,13 @@ import type { WaitOptions } from '../../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { codeOf } from '../../support/outcomes.ts'
-import { Fleet } from '../remote/fleet.ts'
+import { VirtualFleet } from '../remote/fleet.ts'
 
 const roundTripMs = 4
 const delayMs = { min: roundTripMs / 2, max: roundTripMs / 2 }
 
-async function startRemote(): Promise<Fleet & { readonly client: Client }> {
-  const fleet = await Fleet.start({ members: 1, delayMs })
+async function startRemote(): Promise<VirtualFleet & { readonly client: Client }> {
+  const fleet = await VirtualFleet.start({ members: 1, delayMs })
   const client = fleet.connect({ valueEncoding: 'json' }).client as Client
   await fleet.until(client.sync())
   return Object.assign(fleet, { client })
@@ -18,7 +18,7 @@ async function startRemote(): Promise<Fleet & { readonly client: Client }> {
 
 /** A follower's reads take no time, so that undoing a call costs more than making it. */
 async function startFollower(): ReturnType<typeof startRemote> {
-  const fleet = await Fleet.start({ delayMs, join: { valueEncoding: 'json' } })
+  const fleet = await VirtualFleet.start({ delayMs, join: { valueEncoding: 'json' } })
   const client = fleet.machines.find(({ coord }) => coord?.member.role === 'follower')?.coord as Client
   return Object.assign(fleet, { client })
 }
@@ -27,7 +27,7 @@ async function startFollower(): ReturnType<typeof startRemote> {
 async function afterEachTimeout(
   prepare: (client: Client) => Promise<unknown>,
   call: (client: Client, options: WaitOptions) => Promise<unknown>,
-  check: (client: Client, fleet: Fleet, neededMs: number) => Promise<void>,
+  check: (client: Client, fleet: VirtualFleet, neededMs: number) => Promise<void>,
   start: typeof startRemote = startRemote,
 ): Promise<void> {
   await using fleet = await start()

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
-import { Fleet } from '../remote/fleet.ts'
+import { VirtualFleet } from '../remote/fleet.ts'
 
 const oneWayMs = 5
 
@@ -37,7 +37,7 @@ const costs: Readonly<Record<string, readonly [commits: number, roundTrips: numb
 }
 
 /** Returns the duration of each row's second call, in round trips. */
-async function measure(client: Client, time: Pick<Fleet, 'now' | 'sleep'>): Promise<Record<string, number>> {
+async function measure(client: Client, time: Pick<VirtualFleet, 'now' | 'sleep'>): Promise<Record<string, number>> {
   await client.create('/node', 0)
   for (const item of [1, 2, 3])
     await Promise.all([client.queue('/queue').put(item), client.priorityQueue('/urgent').put(item)])
@@ -69,7 +69,7 @@ describe('each call waits for a fixed number of', () => {
   })
 
   it('round trips', async () => {
-    await using fleet = await Fleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
+    await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
     const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
     assert.deepEqual(await fleet.until(measure(client, fleet)), column(1))
   })

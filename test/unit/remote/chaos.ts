@@ -12,7 +12,7 @@ import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { Fleet, type RemoteProcess } from './fleet.ts'
+import { type RemoteProcess, VirtualFleet } from './fleet.ts'
 
 export interface ChaosOptions {
   readonly seed: number
@@ -31,7 +31,7 @@ export interface ChaosReport {
 const sessionTimeoutMs = 3_000
 
 export async function chaos({ seed, ms, misread }: ChaosOptions): Promise<ChaosReport> {
-  await using fleet = await Fleet.start({ seed, delayMs: { min: 0, max: 10 }, clockDrift: 0.001 })
+  await using fleet = await VirtualFleet.start({ seed, delayMs: { min: 0, max: 10 }, clockDrift: 0.001 })
   const random = new Random(seed, 'chaos')
   const processes = Array.from({ length: 3 }, () =>
     fleet.connect<string>({ valueEncoding: 'utf8', sessionTimeoutMs, requestTimeoutMs: 5_000, misread }),
@@ -121,7 +121,7 @@ export async function chaos({ seed, ms, misread }: ChaosOptions): Promise<ChaosR
   return { violations, terms, created: attempts }
 }
 
-async function strike(fleet: Fleet, victim: RemoteProcess<string>, random: Random): Promise<void> {
+async function strike(fleet: VirtualFleet, victim: RemoteProcess<string>, random: Random): Promise<void> {
   const { network } = fleet.world
   const machine = random.pick(fleet.machines)
   switch (random.between(0, 11)) {
@@ -162,7 +162,11 @@ async function strike(fleet: Fleet, victim: RemoteProcess<string>, random: Rando
  * Forces two failovers: the client's replies are lost with its member, the second member has no quorum, and the third
  * serves it.
  */
-async function moveTwice(fleet: Fleet, { process, asked: own }: RemoteProcess<string>, random: Random): Promise<void> {
+async function moveTwice(
+  fleet: VirtualFleet,
+  { process, asked: own }: RemoteProcess<string>,
+  random: Random,
+): Promise<void> {
   const { network } = fleet.world
   const next = fleet.machines[(fleet.machines.indexOf(own) + 1) % fleet.machines.length] as Machine
   network.heal()
@@ -175,7 +179,7 @@ async function moveTwice(fleet: Fleet, { process, asked: own }: RemoteProcess<st
   network.heal()
 }
 
-async function lostOrRepeated(fleet: Fleet, acknowledged: readonly string[]): Promise<string[]> {
+async function lostOrRepeated(fleet: VirtualFleet, acknowledged: readonly string[]): Promise<string[]> {
   const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
   const { children } = await fleet.until(client.getChildren('/writes'))
   const found = new Map<string, string>()

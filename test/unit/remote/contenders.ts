@@ -2,12 +2,12 @@
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import type { Random } from '../../../lib/testing/random.ts'
-import type { Fleet } from './fleet.ts'
+import type { VirtualFleet } from './fleet.ts'
 
 export type Locking = { lock(path: string): Promise<Lock> }
 
 export class Contenders {
-  readonly #fleet: Fleet
+  readonly #fleet: VirtualFleet
   readonly #random: Random
   readonly #held = new Map<Lock, VirtualProcess>()
   taken = 0
@@ -15,7 +15,7 @@ export class Contenders {
   readonly late: string[] = []
   #lastToken = 0n
 
-  constructor(fleet: Fleet, random: Random) {
+  constructor(fleet: VirtualFleet, random: Random) {
     this.#fleet = fleet
     this.#random = random
   }

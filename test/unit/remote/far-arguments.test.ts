@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 
 const long = 'x'.repeat(70_000)
 const ticket = { id: 5n, password: new Uint8Array(100) }
@@ -30,7 +30,7 @@ describe('a very large argument', () => {
   it('has the same outcome remotely as locally, and does not break the connection', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const expected = await outcomes(ensemble.coords[0], (promise) => ensemble.until(promise))
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const remote = fleet.connect<string>({ valueEncoding: 'utf8' })
     const found = await outcomes(remote.client, (promise) => fleet.until(promise))
     assert.deepEqual(Object.keys(found), Object.keys(calls))

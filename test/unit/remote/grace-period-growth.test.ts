@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import type { JoinOptions } from '../../../lib/api/options/join-options.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 import { VirtualHost } from './virtual-host.ts'
 
 /** Starts one process at port 0, which has no clients and has closed its server. */
-async function startService(fleet: Fleet) {
+async function startService(fleet: VirtualFleet) {
   const host = new VirtualHost(fleet)
   /** The state of a member at each call of `serve`. */
   const states: string[] = []
@@ -33,7 +33,7 @@ describe('a service that grows from one process to three @slow', () => {
     [2, 1, 0],
   ])
     it(`grants no lock at a new port while the old process holds it: ports ${ports.join()}`, async () => {
-      await using fleet = await Fleet.start({ members: 0 })
+      await using fleet = await VirtualFleet.start({ members: 0 })
       const { old, start, states } = await startService(fleet)
       const lock = await fleet.until(old.lock('/x'))
       const [, atNewPort = assert.fail()] = start('new', ports)
@@ -43,7 +43,7 @@ describe('a service that grows from one process to three @slow', () => {
     })
 
   it('does not wait for a process at an unrelated port', async () => {
-    await using fleet = await Fleet.start({ members: 0 })
+    await using fleet = await VirtualFleet.start({ members: 0 })
     const { old, start, states } = await startService(fleet)
     const lock = await fleet.until(old.lock('/x'))
     const begun = fleet.now
@@ -54,7 +54,7 @@ describe('a service that grows from one process to three @slow', () => {
   })
 
   it('calls `serve` with a quorum once the old member has closed, even beside another ensemble', async () => {
-    await using fleet = await Fleet.start({ members: 0 })
+    await using fleet = await VirtualFleet.start({ members: 0 })
     const { old, start, states } = await startService(fleet)
     await fleet.until(Promise.all(start('other', [3, 4, 5])))
     await fleet.until(old.close())

@@ -8,11 +8,11 @@ import type { Coord } from '../../../lib/coord/coord.ts'
 import { listedHoldersMax } from '../../../lib/runtime/grace/client-holders.ts'
 import { tipWritersMax } from '../../../lib/runtime/grace/lineage.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 import { endpoint, lockAndIsolate, options, restart, runCopyElsewhere, takeOver, timeoutMs } from './restarts.ts'
 
 describe('the grace period during which a restarted durable member grants no locks', () => {
-  const test = testWith(() => Fleet.start({ members: 1, durable: true, join: options }))
+  const test = testWith(() => VirtualFleet.start({ members: 1, durable: true, join: options }))
 
   test('still applies if a member restored from a backup appends log entries and then restarts again', async (fleet) => {
     const { machine } = fleet
@@ -112,7 +112,7 @@ describe('the grace period during which a restarted durable member grants no loc
 })
 
 describe('an in-memory member that records its lock holders for the next restart', () => {
-  const test = testWith(() => Fleet.start({ members: 1, join: options }))
+  const test = testWith(() => VirtualFleet.start({ members: 1, join: options }))
 
   test('grants no lock while the record cannot be written', async (fleet) => {
     const { holderFiles } = fleet.machine
@@ -157,10 +157,10 @@ describe('an in-memory member that records its lock holders for the next restart
 })
 
 describe('a restarted member whose server is not listening yet', () => {
-  const test = testWith(() => Fleet.start({ members: 1, join: options }))
+  const test = testWith(() => VirtualFleet.start({ members: 1, join: options }))
 
   /** The previous process served a lock holder at port 1. The new member shares no endpoint with it so far. */
-  async function restartUnbound(fleet: Fleet) {
+  async function restartUnbound(fleet: VirtualFleet) {
     fleet.machine.coord?.hosting.serveAt(endpoint('port 1'))
     const lock = await lockAndIsolate(fleet)
     fleet.machine.location = []

@@ -11,27 +11,27 @@ import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import type { Endpoint } from '../../../lib/system/endpoint.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 
 const timeoutMs = 4000
 /** Options with which the member accepts clients before it is serving. */
 const early = { sessionTimeoutMs: timeoutMs, requestTimeoutMs: 20_000, waitFor: 'start' } as const
 const options = { sessionTimeoutMs: timeoutMs, requestTimeoutMs: 20_000 }
 
-async function restarted(fleet: Fleet): Promise<Coord<unknown>> {
+async function restarted(fleet: VirtualFleet): Promise<Coord<unknown>> {
   for (const machine of fleet.machines) fleet.crash(machine)
   const [coord] = await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
   return coord as Coord<unknown>
 }
 
 /** Connects two clients and acquires the lock with the first. */
-async function locked(fleet: Fleet) {
+async function locked(fleet: VirtualFleet) {
   const [first, second] = [fleet.connect(options), fleet.connect(options)]
   return { first, second, lock: await fleet.until(first.client.lock('/x')) }
 }
 
 /** Acquires the lock with `next`, checks that the previous holder has lost it by then, and returns the elapsed time. */
-async function passes(fleet: Fleet, lock: Lock, next: { lock(path: string): Promise<Lock> }): Promise<number> {
+async function passes(fleet: VirtualFleet, lock: Lock, next: { lock(path: string): Promise<Lock> }): Promise<number> {
   const begun = fleet.now
   await fleet.until(next.lock('/x'))
   assert.equal(lock.held, false, 'the lock has two holders')
@@ -41,16 +41,16 @@ async function passes(fleet: Fleet, lock: Lock, next: { lock(path: string): Prom
 const at = (name: string): Endpoint => ({ name, isOpen: () => true })
 
 /** Restarts the member at a different endpoint. */
-function restartedElsewhere(fleet: Fleet): Promise<Coord<unknown>> {
+function restartedElsewhere(fleet: VirtualFleet): Promise<Coord<unknown>> {
   fleet.machine.location = [at('another')]
   return restarted(fleet)
 }
 
-const test = testWith(() => Fleet.start({ members: 1, join: options }))
+const test = testWith(() => VirtualFleet.start({ members: 1, join: options }))
 
 describe('a restarted member that may have lost its lock state @slow', () => {
   it('waits for a stalled lock holder to time out after all three members of an in-memory ensemble restart', async () => {
-    await using fleet = await Fleet.start({ members: 3, join: options })
+    await using fleet = await VirtualFleet.start({ members: 3, join: options })
     const worker = fleet.world.addMachine('worker', false)
     const founders = fleet.machines.map(({ address }) => address)
     const coord = await fleet.until(fleet.world.start(worker, founders, options))
@@ -60,7 +60,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('waits for a previous lock holder to time out even if only one of three members has a record of that holder', async () => {
-    await using fleet = await Fleet.start({ members: 3, join: options })
+    await using fleet = await VirtualFleet.start({ members: 3, join: options })
     const { client, process } = fleet.connect(options)
     const lock = await fleet.until(client.lock('/x'))
     process.pause(timeoutMs * 0.7)
@@ -73,7 +73,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
 
   it('waits for crashDelayMs after a lock holder dies, so that its in-flight external writes can finish', async () => {
     const crashDelayMs = 1500
-    await using fleet = await Fleet.start({ members: 3, join: { ...options, crashDelayMs }, sharesHost: true })
+    await using fleet = await VirtualFleet.start({ members: 3, join: { ...options, crashDelayMs }, sharesHost: true })
     const worker = fleet.world.addMachine('worker', false)
     const founders = fleet.machines.map(({ address }) => address)
     const coord = await fleet.until(fleet.world.start(worker, founders))
@@ -87,7 +87,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('records every session that holds a lock, even if log entries are applied long after they are written', async () => {
-    await using fleet = await Fleet.start({
+    await using fleet = await VirtualFleet.start({
       members: 3,
       join: { sessionTimeoutMs: 20_000 },
       delayMs: { min: 300, max: 300 },
@@ -200,7 +200,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   }
 
   it('skips the grace period if the store is unchanged, even if the previous process was killed before its server started', async () => {
-    await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
+    await using fleet = await VirtualFleet.start({ members: 1, durable: true, join: options })
     fleet.machine.location = shared('/one')
     ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
     const lock = await fleet.until(fleet.connect(options).client.lock('/x'))
@@ -214,7 +214,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('detects that it was restored from a backup, even if it accepted new writes before its server started', async () => {
-    await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
+    await using fleet = await VirtualFleet.start({ members: 1, durable: true, join: options })
     fleet.machine.location = shared('/one')
     ;(await restarted(fleet)).hosting.serveAt(at('port 1'))
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
@@ -260,14 +260,14 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('starts granting locks early once all previous holders have acknowledged the loss of their sessions', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: early })
+    await using fleet = await VirtualFleet.start({ members: 1, join: early })
     const { second, lock } = await locked(fleet)
     await restarted(fleet)
     assert.ok((await passes(fleet, lock, second.client)) < timeoutMs / 2)
   })
 
   it('starts granting locks early once the previous holders have acknowledged their session loss to any bootstrap member', async () => {
-    await using fleet = await Fleet.start({ members: 3, join: early })
+    await using fleet = await VirtualFleet.start({ members: 3, join: early })
     const { second } = await locked(fleet)
     await restarted(fleet)
     const begun = fleet.now
@@ -276,7 +276,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('keeps waiting for a lock holder that was sent a session loss notification but has not acknowledged it', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: early })
+    await using fleet = await VirtualFleet.start({ members: 1, join: early })
     const { first, second, lock } = await locked(fleet)
     fleet.world.network.delay(fleet.machine.name, first.process.name, { min: 1000, max: 1000 })
     await restarted(fleet)
@@ -284,7 +284,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('keeps waiting for a lock holder when another process tries to resume its session, with or without the password', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: early })
+    await using fleet = await VirtualFleet.start({ members: 1, join: early })
     const { first, second, lock } = await locked(fleet)
     const { id, password } = first.client.session
     const owner = fleet.machines[0]?.member?.state.sessions.get(id as SessionId)?.owner?.id
@@ -297,7 +297,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
 
   it('does not resurrect a lock that was held in the backup and has since been released', async () => {
     for (const holdsMore of [false, true]) {
-      await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
+      await using fleet = await VirtualFleet.start({ members: 1, durable: true, join: options })
       const { first, second, lock } = await locked(fleet)
       const backup = fleet.machine.disk.image()
       await fleet.until(lock.release())
@@ -311,7 +311,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it("preserves the locks of its own clients while it waits for another process's lock holders to time out", async () => {
-    await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
+    await using fleet = await VirtualFleet.start({ members: 1, durable: true, join: options })
     const { first, second, lock } = await locked(fleet)
     const holders = [{ session: '1', timeoutMs: 500 }]
     fleet.machine.holderFiles.begin().write({ places: ['port 2'], cluster: 'another', zxid: zxidZero, holders })
@@ -323,7 +323,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   })
 
   it('also waits for a lock holder that the previous process recorded just before it exited', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: early })
+    await using fleet = await VirtualFleet.start({ members: 1, join: early })
     const { holderFiles } = fleet.machine
     const before = holderFiles.begin()
     const hold = (session: string): void =>
@@ -342,12 +342,12 @@ describe('a restarted member that may have lost its lock state @slow', () => {
   it('calls the `serve` hook once, after reaching a quorum, if there are no previous lock holders to wait for', async () => {
     const states: string[] = []
     const serve: JoinOptions['serve'] = (coord) => void states.push(coord.state)
-    await using fleet = await Fleet.start({ members: 3, join: { ...options, serve } })
+    await using fleet = await VirtualFleet.start({ members: 3, join: { ...options, serve } })
     assert.deepEqual(states, Array(fleet.machines.length).fill('connected'))
   })
 
   it('restarts the lock grace period if it is killed during that period', async () => {
-    await using fleet = await Fleet.start({ members: 1, durable: true, join: options })
+    await using fleet = await VirtualFleet.start({ members: 1, durable: true, join: options })
     const [first, second] = [fleet.connect(options), fleet.connect(options)]
     await fleet.until(first.client.create('/a'))
     const backup = fleet.machine.disk.image()
@@ -363,7 +363,7 @@ describe('a restarted member that may have lost its lock state @slow', () => {
 
   it('grants locks immediately on a first start, after a crash with the same store, or if no locks were held', async () => {
     for (const durable of [true, false]) {
-      await using fleet = await Fleet.start({ members: 1, durable, join: options })
+      await using fleet = await VirtualFleet.start({ members: 1, durable, join: options })
       assert.ok(fleet.now < 100)
       const { client } = fleet.connect(options)
       const lock = await fleet.until(client.lock('/x'))
@@ -386,7 +386,7 @@ describe('a member whose server address is requested by another process', () => 
     ['releases the endpoint if its ensemble has other members', 3, 60_000, undefined],
   ] as const) {
     it(title, async () => {
-      await using fleet = await Fleet.start({ members, join: options })
+      await using fleet = await VirtualFleet.start({ members, join: options })
       const [{ holderFiles, coord }, other] = fleet.machines as [Machine, Machine | undefined]
       assert.ok(coord !== undefined)
       const claim = {

@@ -1,13 +1,13 @@
 /** Tests that a closing member answers the calls that it has accepted from remote clients. */
 import assert from 'node:assert/strict'
 import { testWith } from '../../support/with-fixture.ts'
-import type { Fleet, RemoteProcess } from './fleet.ts'
+import type { RemoteProcess, VirtualFleet } from './fleet.ts'
 import { coordOf, startFleet } from './moves.ts'
 
 const test = testWith(() => startFleet({ delayMs: { min: 1, max: 4 } }))
 
 /** Pipelines a read and a write every millisecond, and resolves with the reads that saw a wrong version. */
-async function readAndWrite(fleet: Fleet, { client }: RemoteProcess<string>, path: string): Promise<number[]> {
+async function readAndWrite(fleet: VirtualFleet, { client }: RemoteProcess<string>, path: string): Promise<number[]> {
   const wrong: number[] = []
   const calls: Promise<unknown>[] = []
   for (let version = 0; version < 60; version += 1) {
@@ -20,7 +20,7 @@ async function readAndWrite(fleet: Fleet, { client }: RemoteProcess<string>, pat
 }
 
 /** Connects a client to the member with this role. */
-async function connectTo(fleet: Fleet, role: string, path: string): Promise<RemoteProcess<string>> {
+async function connectTo(fleet: VirtualFleet, role: string, path: string): Promise<RemoteProcess<string>> {
   for (;;) {
     const remote = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(remote.client.sync())

@@ -8,13 +8,13 @@ import { VirtualProcess } from '../../../lib/testing/process.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { codeOf } from '../../support/outcomes.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 
 const delayMs = { min: 5, max: 5 }
 
 describe('a remote session whose replies are lost', () => {
   it('does not match a reply from a previous connection to a new request', async () => {
-    await using fleet = await Fleet.start({ members: 3, delayMs })
+    await using fleet = await VirtualFleet.start({ members: 3, delayMs })
     const { world, machines } = fleet
     const { network } = world
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
@@ -50,7 +50,7 @@ describe('a remote session whose replies are lost', () => {
       return ['ann']
     }
     const join = { authSchemes: [{ scheme: 'slow', authenticate }] }
-    await using fleet = await Fleet.start({ members: 3, delayMs, join })
+    await using fleet = await VirtualFleet.start({ members: 3, delayMs, join })
     const { network } = fleet.world
     const { client, process: me } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.addAuth('slow', 'x'))
@@ -71,7 +71,7 @@ describe('a remote session whose replies are lost', () => {
 
   it('applies a write exactly once if it was issued before the session opened, even if read-only connections are allowed @slow', async () => {
     for (let cutAtMs = 14; cutAtMs <= 26; cutAtMs += 2) {
-      await using fleet = await Fleet.start({ members: 3, delayMs })
+      await using fleet = await VirtualFleet.start({ members: 3, delayMs })
       const { world, machines } = fleet
       const me = new VirtualProcess('me', world.scheduler, { offsetMs: 0, rate: 1, timersFirst: true })
       const transport = world.network.transport(me, 'mem://me')
@@ -111,7 +111,7 @@ describe('a remote session whose replies are lost', () => {
   })
 
   it('rejects an unanswered write after the request timeout, even if the member has a quorum', async () => {
-    await using fleet = await Fleet.start({ delayMs })
+    await using fleet = await VirtualFleet.start({ delayMs })
     const misread = (frame: ItemFrame): ItemFrame => {
       return { ...frame, items: frame.items.filter(({ kind }) => kind !== 'reply') }
     }
@@ -123,7 +123,7 @@ describe('a remote session whose replies are lost', () => {
   })
 
   it('measures each write’s timeout from when it is sent, however long the queue is @slow', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 200, max: 200 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 200, max: 200 } })
     const { client } = fleet.connect({ requestTimeoutMs: 3000 })
     await fleet.until(client.sync())
     const since = fleet.world.now
@@ -133,7 +133,7 @@ describe('a remote session whose replies are lost', () => {
   })
 
   it('acquires a lock quickly after many waiters ahead of it give up at once @slow', async () => {
-    await using fleet = await Fleet.start({ members: 3, delayMs })
+    await using fleet = await VirtualFleet.start({ members: 3, delayMs })
     const [busy, last] = [fleet.connect({}), fleet.connect({})]
     await fleet.until(busy.client.lock('/l'))
     for (let index = 0; index < 100; index += 1) busy.client.lock('/l').catch(() => {})

@@ -5,7 +5,7 @@ import type { WatchEvent } from '../../../lib/index.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { resumedPerTurn } from '../../../lib/runtime/sessions/watch-resumption.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import type { Fleet, RemoteOptions } from './fleet.ts'
+import type { RemoteOptions, VirtualFleet } from './fleet.ts'
 import { connectMoving, coordOf, missing, move, otherThan, startFleet, withWindow } from './moves.ts'
 
 const test = testWith(() => startFleet())
@@ -26,7 +26,7 @@ async function watchAll(client: Client<string>): Promise<string[]> {
 }
 
 /** Connects a client that will move, and sets the same watches on a member's own session, which never moves. */
-async function watchers(fleet: Fleet, options: RemoteOptions = {}) {
+async function watchers(fleet: VirtualFleet, options: RemoteOptions = {}) {
   const remote = connectMoving(fleet, options)
   await fleet.until(remote.client.create('/t/a', '', { parents: true }))
   const writer = otherThan(fleet, remote)

@@ -2,16 +2,16 @@
 import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Clients, OpenStage, Stage, StageOptions } from '../recipes/stage.ts'
-import { Fleet, type RemoteProcess } from './fleet.ts'
+import { type RemoteProcess, VirtualFleet } from './fleet.ts'
 
 class RemoteStage<S extends number, V> implements Stage<S, V> {
   readonly isVirtual = true
   readonly memberOptions: readonly string[]
-  readonly #fleet: Fleet
+  readonly #fleet: VirtualFleet
   readonly #processes: RemoteProcess<V>[]
   readonly #connect: () => RemoteProcess<V>
 
-  constructor(fleet: Fleet, processes: RemoteProcess<V>[], connect: () => RemoteProcess<V>) {
+  constructor(fleet: VirtualFleet, processes: RemoteProcess<V>[], connect: () => RemoteProcess<V>) {
     this.#fleet = fleet
     this.#processes = processes
     this.#connect = connect
@@ -85,7 +85,7 @@ class RemoteStage<S extends number, V> implements Stage<S, V> {
 export function remoteStages(members: number): OpenStage {
   return async <const S extends number, const E extends ValueEncoding>(options: StageOptions<S, E> = {}) => {
     const { size = 3, seed, valueEncoding, sessionTimeoutMs, networkDelayMs } = options
-    const fleet = await Fleet.start({
+    const fleet = await VirtualFleet.start({
       members,
       ...(seed === undefined ? {} : { seed }),
       ...(networkDelayMs === undefined ? {} : { delayMs: networkDelayMs }),

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 
-const test = testWith(() => Fleet.start({ delayMs: { min: 5, max: 5 } }))
+const test = testWith(() => VirtualFleet.start({ delayMs: { min: 5, max: 5 } }))
 
 describe('a remote session that fails over repeatedly @slow', () => {
   test('recovers all replies that were lost when its member crashed', async (fleet) => {
@@ -74,7 +74,7 @@ describe('a remote session that fails over repeatedly @slow', () => {
 
   it('opens a new session if the first member dies before the session is open', async () => {
     for (const ms of [16, 20, 24, 28]) {
-      await using fleet = await Fleet.start({ delayMs: { min: 5, max: 5 } })
+      await using fleet = await VirtualFleet.start({ delayMs: { min: 5, max: 5 } })
       const one = fleet.connect<string>({ valueEncoding: 'utf8' })
       const states: string[] = []
       one.client.on('state', (state) => states.push(state))
@@ -86,7 +86,7 @@ describe('a remote session that fails over repeatedly @slow', () => {
   })
 
   it('stays on its current member when a previous member regains its quorum', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 2, max: 5 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 2, max: 5 } })
     const { machines, world } = fleet
     const me = fleet.connect({ sessionTimeoutMs: 30_000 })
     const lock = await fleet.until(me.client.lock('/lock'))
@@ -110,7 +110,7 @@ describe('a remote session that fails over repeatedly @slow', () => {
 
   it('receives a missed watch event even if the member that it fails over to crashes before the watches are restored', async () => {
     for (const ms of [5, 15, 25, 35, 45]) {
-      await using fleet = await Fleet.start({ members: 5, delayMs: { min: 10, max: 10 } })
+      await using fleet = await VirtualFleet.start({ members: 5, delayMs: { min: 10, max: 10 } })
       const me = fleet.connect<string>({ valueEncoding: 'utf8' })
       await fleet.until(me.client.create('/a', 'one'))
       const events: string[] = []

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
-import { Fleet } from './fleet.ts'
+import { VirtualFleet } from './fleet.ts'
 
 const session = { ...defaultLimits.session, window: { changes: 80, bytes: 1_000_000 } }
 
@@ -13,13 +13,13 @@ async function subscribe(client: Client<string>, paths: readonly string[]): Prom
   return received
 }
 
-async function writeUnrelated(fleet: Fleet, client: Client<string>, count: number): Promise<void> {
+async function writeUnrelated(fleet: VirtualFleet, client: Client<string>, count: number): Promise<void> {
   await fleet.until(Promise.all(Array.from({ length: count }, (_, index) => client.create(`/n${index}`))))
 }
 
 describe('an idle subscription on a remote client', () => {
   it('loses no messages when its member crashes right after a burst of unrelated writes', async () => {
-    await using fleet = await Fleet.start({ limits: { session } })
+    await using fleet = await VirtualFleet.start({ limits: { session } })
     const subscriber = fleet.connect<string>({ valueEncoding: 'utf8' })
     const received = await fleet.until(subscribe(subscriber.client, ['/bans', '/pardons']))
     const { client: sender } = fleet.connect<string>({ valueEncoding: 'utf8' })
@@ -37,7 +37,7 @@ describe('an idle subscription on a remote client', () => {
 
   it('loses no messages when the only member restarts from a checkpoint', async () => {
     const limits = { checkpointEntries: 50, checkpointShare: 0 }
-    await using fleet = await Fleet.start({ members: 1, durable: true, limits })
+    await using fleet = await VirtualFleet.start({ members: 1, durable: true, limits })
     const subscriber = fleet.connect<string>({ valueEncoding: 'utf8' })
     const received = await fleet.until(subscribe(subscriber.client, ['/bans']))
     const { client: sender } = fleet.connect<string>({ valueEncoding: 'utf8' })

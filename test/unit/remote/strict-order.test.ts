@@ -4,13 +4,16 @@ import type { Client } from '../../../lib/coord/client.ts'
 import type { Session } from '../../../lib/index.ts'
 import { codeOf } from '../../support/outcomes.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import type { Fleet, RemoteOptions, RemoteProcess } from './fleet.ts'
+import type { RemoteOptions, RemoteProcess, VirtualFleet } from './fleet.ts'
 import { connectMoving, coordOf, missing, move, startFleet } from './moves.ts'
 
 const test = testWith(() => startFleet())
 const lost = 'COORD_CONNECTION_LOSS'
 
-async function connect(fleet: Fleet, options: RemoteOptions = { strictOrder: true }): Promise<RemoteProcess<string>> {
+async function connect(
+  fleet: VirtualFleet,
+  options: RemoteOptions = { strictOrder: true },
+): Promise<RemoteProcess<string>> {
   const remote = connectMoving(fleet, options)
   await fleet.until(remote.client.create('/n', 'old'))
   return remote
@@ -34,7 +37,7 @@ async function around(api: Client<string> | Session<string>): Promise<unknown[]>
 }
 
 /** Runs calls whose replies are lost. */
-async function unanswered<T>(fleet: Fleet, remote: RemoteProcess<string>, calls: () => Promise<T>): Promise<T> {
+async function unanswered<T>(fleet: VirtualFleet, remote: RemoteProcess<string>, calls: () => Promise<T>): Promise<T> {
   let outcome: Promise<T> | undefined
   await missing(fleet, remote, () => {
     outcome = calls()

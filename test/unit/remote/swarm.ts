@@ -7,7 +7,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import { LivesWorld, runWorkloads } from '../../simulation/swarm/incarnations.ts'
 import { testSeeds } from '../../simulation/swarm/seeds.ts'
 import type { WorkloadFactory } from '../../simulation/swarm/workload.ts'
-import { Fleet, type RemoteProcess } from './fleet.ts'
+import { type RemoteProcess, VirtualFleet } from './fleet.ts'
 
 type World = LivesWorld<Client<unknown>>
 
@@ -34,7 +34,7 @@ export async function runRemoteSeed(seed: number, factories: readonly WorkloadFa
     { min: 1, max: 5 },
     { min: 1, max: 60 },
   ])
-  await using fleet = await Fleet.start({ seed, delayMs, clockDrift })
+  await using fleet = await VirtualFleet.start({ seed, delayMs, clockDrift })
   const requestTimeoutMs = random.pick([1_500, 4_000, 10_000])
   const world: World = new LivesWorld(seed, fleet)
   const processes = new Map<World['lives'][number], RemoteProcess<unknown>>()

@@ -16,7 +16,7 @@ import {
 import type { Endpoint } from '../../../lib/system/endpoint.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import type { Fleet } from './fleet.ts'
+import type { VirtualFleet } from './fleet.ts'
 
 interface Claimant {
   readonly process: VirtualProcess
@@ -34,13 +34,13 @@ interface Written {
 const askAgainMs = 10
 
 export class VirtualHost {
-  readonly #fleet: Pick<Fleet, 'now' | 'sleep'>
+  readonly #fleet: Pick<VirtualFleet, 'now' | 'sleep'>
   readonly #claimed = new Map<string, Claimant>()
   readonly #written = new Map<string, Written>()
   readonly #soleMembers = new Set<VirtualProcess>()
   #count = 0
 
-  constructor(fleet: Pick<Fleet, 'now' | 'sleep'>) {
+  constructor(fleet: Pick<VirtualFleet, 'now' | 'sleep'>) {
     this.#fleet = fleet
   }
 

@@ -4,7 +4,7 @@ import type { Client } from '../../../lib/coord/client.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { testWith } from '../../support/with-fixture.ts'
-import type { Fleet, RemoteOptions } from './fleet.ts'
+import type { RemoteOptions, VirtualFleet } from './fleet.ts'
 import { connectMoving, coordOf, missing, otherThan, startFleet, withWindow } from './moves.ts'
 
 const test = testWith(() => startFleet({ limits: withWindow(4) }))
@@ -17,7 +17,7 @@ async function watch(client: Client<string>, path = '/'): Promise<() => string[]
   return () => lines.splice(0)
 }
 
-async function watching(fleet: Fleet, options?: RemoteOptions) {
+async function watching(fleet: VirtualFleet, options?: RemoteOptions) {
   const remote = connectMoving(fleet, options)
   const take = await fleet.until(watch(remote.client))
   const writer = otherThan(fleet, remote)

@@ -4,9 +4,9 @@ import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 import { createAdapter } from '../../../../adapters/socket.io/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet, longMs } from './fixture.ts'
+import { longMs, SocketIoFleet } from './fixture.ts'
 
-const test = testWith(() => Fleet.start())
+const test = testWith(() => SocketIoFleet.start())
 
 describe('the Socket.IO adapter in everyday use', () => {
   for (const delayMs of [0, 1000])

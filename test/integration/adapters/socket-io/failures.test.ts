@@ -3,9 +3,9 @@ import { Server } from 'socket.io'
 import { encodeBatch } from '../../../../adapters/socket.io/batches.ts'
 import { createAdapter } from '../../../../adapters/socket.io/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet, longMs } from './fixture.ts'
+import { longMs, SocketIoFleet } from './fixture.ts'
 
-const test = testWith(() => Fleet.start())
+const test = testWith(() => SocketIoFleet.start())
 
 describe('the Socket.IO adapter without a quorum', () => {
   test('delivers broadcasts to local clients immediately, and to remote clients after quorum is restored', async (fleet) => {

@@ -39,7 +39,7 @@ export interface FleetOptions {
 
 type Three<T> = [T, T, T]
 
-export class Fleet implements AsyncDisposable {
+export class SocketIoFleet implements AsyncDisposable {
   readonly ensemble: TestEnsemble<3>
   readonly warnings = capturedWarnings()
   readonly servers = [] as unknown as Three<TestServer>
@@ -53,8 +53,8 @@ export class Fleet implements AsyncDisposable {
     this.#options = options
   }
 
-  static async start(options: FleetOptions = {}): Promise<Fleet> {
-    const fleet = new Fleet(await createTestEnsemble({ size: 3 }), options)
+  static async start(options: FleetOptions = {}): Promise<SocketIoFleet> {
+    const fleet = new SocketIoFleet(await createTestEnsemble({ size: 3 }), options)
     for (const coord of fleet.ensemble.coords) await fleet.connect(await fleet.addServer(coord))
     return fleet
   }

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { createAdapter } from '../../../../adapters/socket.io/index.ts'
 import { uncaughtDuring } from '../../../support/uncaught.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet, longMs } from './fixture.ts'
+import { longMs, SocketIoFleet } from './fixture.ts'
 
-const test = testWith(() => Fleet.start())
-const receivedBy = (fleet: Fleet): unknown[][] => fleet.clients.map(({ received }) => received)
-const membersOf = (fleet: Fleet, room: string): boolean[] => fleet.clients.map(({ remote }) => remote.rooms.has(room))
+const test = testWith(() => SocketIoFleet.start())
+const receivedBy = (fleet: SocketIoFleet): unknown[][] => fleet.clients.map(({ received }) => received)
+const membersOf = (fleet: SocketIoFleet, room: string): boolean[] =>
+  fleet.clients.map(({ remote }) => remote.rooms.has(room))
 
 describe('a broadcast through the Socket.IO adapter', () => {
   test('reaches the clients of all servers once and in order', async (fleet) => {

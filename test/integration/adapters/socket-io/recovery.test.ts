@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { leaderOf } from '../../../support/coords.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet, type FleetOptions, longMs, type TestClient, type TestServer } from './fixture.ts'
+import { type FleetOptions, longMs, SocketIoFleet, type TestClient, type TestServer } from './fixture.ts'
 
 /** Starts a fleet with connection state recovery, in which every client has received an offset. */
-async function start({ adapter = {}, server }: FleetOptions = {}): Promise<Fleet> {
+async function start({ adapter = {}, server }: FleetOptions = {}): Promise<SocketIoFleet> {
   const connectionStateRecovery = { maxDisconnectionDuration: longMs }
-  const fleet = await Fleet.start({ adapter, server: { connectionStateRecovery, ...server } })
+  const fleet = await SocketIoFleet.start({ adapter, server: { connectionStateRecovery, ...server } })
   fleet.servers[1].io.emit('offset')
   await fleet.flush()
   return fleet

@@ -5,7 +5,7 @@ import { frame } from '../../../../adapters/zookeeper/framing.ts'
 import { exchanges } from '../../../../adapters/zookeeper/operations.ts'
 import { opcodes } from '../../../../adapters/zookeeper/protocol.ts'
 import { pathWatchRequest, requestHeader } from '../../../../adapters/zookeeper/records.ts'
-import { Fleet } from '../../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../../unit/remote/fleet.ts'
 import { hello, ping, VirtualClient } from './virtual-client.ts'
 
 const data = new Uint8Array(10_000)
@@ -37,7 +37,7 @@ class SlowClient extends VirtualClient {
     return super.write(chunk)
   }
 
-  async run(fleet: Fleet, ms: number): Promise<void> {
+  async run(fleet: VirtualFleet, ms: number): Promise<void> {
     for (let at = 0; at < ms; at += 100) {
       if (at % 3_000 === 0 && !this.isHalfClosed) this.unsent.push(ping)
       while (!this.#isPaused && this.unsent.length > 0) this.send(this.unsent.shift() as Buffer)
@@ -52,7 +52,7 @@ class SlowClient extends VirtualClient {
 }
 
 /** Connects a client that pipelines `count` copies of a packet. The members' links carry 2 Mbit/s. */
-async function pipeline(fleet: Fleet, packet: Buffer, count: number): Promise<SlowClient> {
+async function pipeline(fleet: VirtualFleet, packet: Buffer, count: number): Promise<SlowClient> {
   const coord = fleet.machine.coord as Coord
   await fleet.until(coord.create('/value', data))
   for (const from of fleet.machines)
@@ -66,7 +66,7 @@ async function pipeline(fleet: Fleet, packet: Buffer, count: number): Promise<Sl
 
 describe('ZooKeeper gateway under a burst', () => {
   it('keeps the session of a client whose writes wait for slow links between the members', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const client = await pipeline(fleet, write, 1_200)
     await client.run(fleet, 60_000)
     assert.equal(client.isEnded, false)
@@ -74,7 +74,7 @@ describe('ZooKeeper gateway under a burst', () => {
   })
 
   it('keeps the session of a client that downloads slowly', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const client = await pipeline(fleet, read, 1_200)
     await client.run(fleet, 60_000)
     assert.equal(client.isEnded, false)
@@ -82,7 +82,7 @@ describe('ZooKeeper gateway under a burst', () => {
   })
 
   it('ends the session of a client that falls silent with unread replies', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const client = await pipeline(fleet, read, 1_200)
     await client.run(fleet, 2_000)
     await fleet.advance(15_000)
@@ -90,7 +90,7 @@ describe('ZooKeeper gateway under a burst', () => {
   })
 
   it('stops receiving from a client that sends requests faster than it downloads replies', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const client = await pipeline(fleet, Buffer.concat(Array.from({ length: 1_000 }, () => read)), 200)
     await client.run(fleet, 5_000)
     assert.ok(client.unsent.length > 100)
@@ -101,7 +101,7 @@ describe('ZooKeeper gateway under a burst', () => {
     ['outstanding writes', write],
   ] as const)
     it(`processes the requests that wait behind ${backlog} at a half-close @slow`, async () => {
-      await using fleet = await Fleet.start()
+      await using fleet = await VirtualFleet.start()
       const client = await pipeline(fleet, packet, 1_050)
       client.send(Buffer.concat(client.unsent.splice(0)))
       await fleet.advance(100)
@@ -119,7 +119,7 @@ describe('ZooKeeper gateway under a burst', () => {
     })
 
   it('disconnects a half-closed client that never reads its replies @slow', async () => {
-    await using fleet = await Fleet.start()
+    await using fleet = await VirtualFleet.start()
     const client = await pipeline(fleet, read, 1_200)
     await client.run(fleet, 2_000)
     client.emit('end')

@@ -9,7 +9,7 @@ import { frameChannel } from '../../../../lib/remote/protocol/frame-channel.ts'
 import { VirtualProcess } from '../../../../lib/testing/process.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 import type { Machine } from '../../../../lib/testing/world.ts'
-import { Fleet } from '../../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../../unit/remote/fleet.ts'
 
 export const modes = ['embedded', 'remote'] as const
 export type Mode = (typeof modes)[number]
@@ -19,7 +19,7 @@ const workerCheckMs = 60_000
 
 /** The interrupted client is embedded in one follower, or connects to the leader. The other follower is never cut off. */
 export class Stage {
-  readonly fleet: Fleet
+  readonly fleet: VirtualFleet
   readonly other: Coord
   trials = 0
   readonly #leader: Machine
@@ -27,7 +27,7 @@ export class Stage {
   readonly #process: VirtualProcess
   readonly #entropy = new Random(1, 'interrupted client')
 
-  private constructor(fleet: Fleet, mode: Mode) {
+  private constructor(fleet: VirtualFleet, mode: Mode) {
     this.fleet = fleet
     this.#leader = fleet.machines.find(({ coord }) => coord?.member.role === 'leader')!
     const [home, other] = fleet.machines.filter((machine) => machine !== this.#leader)
@@ -38,7 +38,7 @@ export class Stage {
   }
 
   static async start(mode: Mode): Promise<Stage> {
-    const fleet = await Fleet.start({ delayMs: { min: 1, max: 1 }, join: { valueEncoding: 'json' } })
+    const fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 1 }, join: { valueEncoding: 'json' } })
     await fleet.advance(300)
     return new Stage(fleet, mode)
   }

@@ -4,14 +4,14 @@ import type { Coord } from '../../../../lib/index.ts'
 import { contextOf } from '../../../../lib/recipes/common/target.ts'
 import { belowRoot } from '../../../../lib/runtime/sessions/client-root.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet } from '../../remote/fleet.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 
 const testOn = (compatibleWith?: '0.8.0') =>
   testWith(async () => {
     const join = { compatibleWith, valueEncoding: 'json' } as const
-    const fleet = await Fleet.start({ members: 1, delayMs: { min: 25, max: 25 }, join })
+    const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 25, max: 25 }, join })
     const remote = fleet.connect({ valueEncoding: 'json' })
     await fleet.until(remote.client.sync())
     const coord = fleet.machine.coord as Coord

@@ -5,7 +5,7 @@ import { lock } from '../../../../lib/recipes/index.ts'
 import { belowRoot } from '../../../../lib/runtime/sessions/client-root.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { releasedTesting } from '../../../released/build.ts'
-import { Fleet } from '../../remote/fleet.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 
@@ -65,7 +65,7 @@ describe('a create with containersAfter', () => {
   })
 
   it('is rejected while members of 0.8.0 are allowed', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: { compatibleWith: '0.8.0' } })
+    await using fleet = await VirtualFleet.start({ members: 1, join: { compatibleWith: '0.8.0' } })
     const { client } = fleet.connect()
     assert.ok((await fleet.until(client.lock('/orders/1'))).held)
     const created = contextOf(client).session.createWithContainers('/a/n', undefined, { mode }, 0)

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict'
 import type { Client, Coord, Lock } from '../../../../lib/index.ts'
 import { semaphore } from '../../../../lib/recipes/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
-import { Fleet } from '../../remote/fleet.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 const oneWayMs = 10
 
 const test = testWith(async () => {
-  const fleet = await Fleet.start({
+  const fleet = await VirtualFleet.start({
     members: 1,
     delayMs: { min: oneWayMs, max: oneWayMs },
     join: { valueEncoding: 'json' },

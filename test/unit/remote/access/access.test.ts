@@ -5,7 +5,7 @@ import { connectZooKeeper, serveZooKeeper } from '../../../../adapters/zookeeper
 import { type Coord, joinEnsemble, setWarningHandler } from '../../../../lib/index.ts'
 import type { Grant } from '../../../../lib/remote/server/grant.ts'
 import { rows } from '../../../support/public-calls.ts'
-import { Fleet } from '../fleet.ts'
+import { VirtualFleet } from '../fleet.ts'
 import { callsByEffect } from './calls.ts'
 import { type Column, faultsOf } from './matrix.ts'
 import { acl, identityOf, root } from './tenant-data.ts'
@@ -29,7 +29,7 @@ describe("access to a tenant's data", () => {
 
   for (const [who, may, grant] of actors)
     it(`for ${who}: ${may}`, async () => {
-      await using fleet = await Fleet.start({ members: 1, join: { valueEncoding: 'json' } })
+      await using fleet = await VirtualFleet.start({ members: 1, join: { valueEncoding: 'json' } })
       await fleet.offer(grant)
       // Every client sends the tenant's paths, whatever its grant.
       const remote = fleet.connect<unknown>({ grant, root, valueEncoding: 'json' }).client

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import type { CallFrame } from '../../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../../lib/runtime/limits.ts'
-import { Fleet } from '../fleet.ts'
+import { VirtualFleet } from '../fleet.ts'
 
 describe('a remote session @slow', () => {
   it('resumes without losing or repeating calls when its connection breaks', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 1, max: 5 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 5 } })
     const process = fleet.connect<string>({ valueEncoding: 'utf8' })
     const { client } = process
     await fleet.until(client.create('/n'))
@@ -28,7 +28,7 @@ describe('a remote session @slow', () => {
   })
 
   it('fails over with its lock, watches and streams when its member dies or stops', async () => {
-    await using fleet = await Fleet.start({ members: 3 })
+    await using fleet = await VirtualFleet.start({ members: 3 })
     const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.create('/a', 'one'))
     const { id } = client.session
@@ -61,7 +61,7 @@ describe('a remote session @slow', () => {
   it('resumes its watch streams after a failover even if authentication on the new member is slow', async () => {
     let waits = (): Promise<void> => Promise.resolve()
     const slow = { scheme: 'slow', authenticate: () => waits().then(() => ['ann']) }
-    await using fleet = await Fleet.start({ join: { authSchemes: [slow] } })
+    await using fleet = await VirtualFleet.start({ join: { authSchemes: [slow] } })
     waits = () => fleet.sleep(100)
     const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.addAuth('slow', 'ann'))
@@ -78,7 +78,7 @@ describe('a remote session @slow', () => {
   })
 
   it('keeps its caches up to date across a failover', async () => {
-    await using fleet = await Fleet.start({ members: 3 })
+    await using fleet = await VirtualFleet.start({ members: 3 })
     const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
     await fleet.until(client.create('/config/old', 'one', { parents: true }))
     const { id } = client.session
@@ -104,7 +104,7 @@ describe('a remote session @slow', () => {
   })
 
   it('is reported as lost before the ensemble expires it when no member is reachable', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const process = fleet.connect({ sessionTimeoutMs: 2_000 })
     const lock = await fleet.until(process.client.lock('/lock'))
     const states: string[] = []
@@ -119,7 +119,7 @@ describe('a remote session @slow', () => {
 
   it('marks its locks as lost before delivering any reply after a long stall', async () => {
     for (let seed = 1; seed <= 6; seed += 1) {
-      await using fleet = await Fleet.start({ seed, delayMs: { min: 5, max: 5 } })
+      await using fleet = await VirtualFleet.start({ seed, delayMs: { min: 5, max: 5 } })
       const { client, process } = fleet.connect({ sessionTimeoutMs: 2_000 })
       const { signal } = await fleet.until(client.lock('/lock'))
       const isAborted = (): boolean => signal.aborted
@@ -132,7 +132,7 @@ describe('a remote session @slow', () => {
 
   it('uses the timeout that the member negotiated, not the requested timeout', async () => {
     const session = { ...defaultLimits.session, timeoutMs: { min: 500, max: 4_000 } }
-    await using fleet = await Fleet.start({ limits: { session } })
+    await using fleet = await VirtualFleet.start({ limits: { session } })
     const [first, second] = [fleet.connect({ sessionTimeoutMs: 60_000 }), fleet.connect()]
     const held = await fleet.until(first.client.lock('/lock'))
     // Wait until a confirmed heartbeat has renewed the lease.
@@ -143,7 +143,7 @@ describe('a remote session @slow', () => {
   })
 
   it('can be taken over by another process only after the previous owner has stopped treating its locks as held', async () => {
-    await using fleet = await Fleet.start({ members: 3 })
+    await using fleet = await VirtualFleet.start({ members: 3 })
     const before = fleet.connect({ sessionTimeoutMs: 3_000 })
     const held = await fleet.until(before.client.lock('/lock'))
     const { id, password } = before.client.session
@@ -167,7 +167,7 @@ describe('a remote session @slow', () => {
   })
 
   it('marks its locks as lost before the same process reattaches to the session', async () => {
-    await using fleet = await Fleet.start({ delayMs: { min: 1, max: 50 } })
+    await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 50 } })
     const { client } = fleet.connect()
     const lock = await fleet.until(client.lock('/lock'))
     const { id, password } = client.session
@@ -183,7 +183,7 @@ describe('a remote session @slow', () => {
   })
 
   it('does not make the ensemble retain write results indefinitely if the client never acknowledges replies', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const misspeak = (frame: CallFrame): CallFrame => ({
       ...frame,
       calls: frame.calls.map((call) => (call.kind === 'write' ? { ...call, answeredThrough: 0 } : call)),

@@ -12,7 +12,7 @@ import type { SessionCall } from '../../../../lib/ports/session-link.ts'
 import { forbiddenPath, fullGrant, type Grant } from '../../../../lib/remote/server/grant.ts'
 import { Ensemble, test } from '../../../behaviour/semantics/fixture.ts'
 import { codeOf } from '../../../support/outcomes.ts'
-import { Fleet } from '../fleet.ts'
+import { VirtualFleet } from '../fleet.ts'
 import { HandClient } from '../hand-client.ts'
 
 const grant: Grant = { root: '/tenants/a', access: 'write', identities: [], address: '192.0.2.7' }
@@ -168,7 +168,7 @@ describe('a client that is confined to a subtree', () => {
 
 describe('the root node of a client that is confined to a subtree', () => {
   const start = async (root: string) => {
-    const fleet = await Fleet.start({ members: 1 })
+    const fleet = await VirtualFleet.start({ members: 1 })
     const own: Grant = { ...grant, root }
     await fleet.offer(own)
     const { client } = fleet.connect<unknown>({ grant: own, root, valueEncoding: 'json' })
@@ -232,7 +232,7 @@ describe('a client that creates a zookeeper_limits node under /zookeeper/quota',
 
 describe('a client whose permissions change', () => {
   it('gets the updated permissions on its next connection', async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     const given = { ...fullGrant }
     await fleet.offer(given)
     const remote = fleet.connect({ grant: { ...given } })

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../../lib/coord/client.ts'
 import type { CallFrame, Hello } from '../../../../lib/remote/protocol/protocol.ts'
 import { notifySessionLost } from '../../../../lib/remote/server/lost-session.ts'
-import { Fleet } from '../fleet.ts'
+import { VirtualFleet } from '../fleet.ts'
 
 describe('a session loss notification', () => {
   it('is not acknowledged by a frame that the client sent before receiving the notification', () => {
@@ -38,7 +38,11 @@ describe('a session that is lost while calls are queued', () => {
   for (const [name, call] of Object.entries(kinds))
     it(`fails only the ${name} that were in flight, and runs the rest in the next session @slow`, async () => {
       const sessionTimeoutMs = 2000
-      await using fleet = await Fleet.start({ members: 1, join: { sessionTimeoutMs }, delayMs: { min: 10, max: 10 } })
+      await using fleet = await VirtualFleet.start({
+        members: 1,
+        join: { sessionTimeoutMs },
+        delayMs: { min: 10, max: 10 },
+      })
       const { client, process } = fleet.connect({ sessionTimeoutMs })
       await fleet.until(client.exists('/c'))
       // Jobs are submitted in batches of 100.

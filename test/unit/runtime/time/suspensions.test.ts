@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import type { Machine } from '../../../../lib/testing/world.ts'
 import { Replicas } from '../../../support/replicas.ts'
-import { Fleet } from '../../remote/fleet.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 const suspensionMs = 17
 
-async function suspendOften(time: Fleet | Replicas, { process }: Machine, times: number): Promise<void> {
+async function suspendOften(time: VirtualFleet | Replicas, { process }: Machine, times: number): Promise<void> {
   for (let count = 0; count < times; count++) {
     process.suspendHost(suspensionMs)
     await time.advance(20)
@@ -16,7 +16,7 @@ async function suspendOften(time: Fleet | Replicas, { process }: Machine, times:
 
 describe('a member on a machine that is often suspended', () => {
   it('does not count that time towards the grace period after a restart', async () => {
-    await using fleet = await Fleet.start({ members: 1, join: { sessionTimeoutMs: 4000 } })
+    await using fleet = await VirtualFleet.start({ members: 1, join: { sessionTimeoutMs: 4000 } })
     const { client, process } = fleet.connect({ sessionTimeoutMs: 4000 })
     await fleet.until(client.lock('/x'))
     process.pause(60_000)
@@ -38,7 +38,7 @@ describe('a member on a machine that is often suspended', () => {
   })
 
   it("does not start a client's lease in the future after a slow authentication", async () => {
-    await using fleet = await Fleet.start({ members: 1 })
+    await using fleet = await VirtualFleet.start({ members: 1 })
     fleet.authenticate = (grant) => fleet.sleep(1500).then(() => grant)
     const leadsMs: number[] = []
     const { client } = fleet.connect({
