@@ -247,7 +247,8 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         const worker = await ensemble.until(jobs.work(() => ensemble.sleep(3000).then(() => ++runs), { attempts: 1 }))
         const job = await ensemble.until(jobs.submit(1))
         await ensemble.advance(1000)
-        void worker.drain()
+        // The outage can begin before the reply.
+        worker.drain().catch(() => {})
         for (const other of await loseQuorum(ensemble, outageMs))
           void other.jobs('mails').work(() => ++runs, { attempts: 1 })
         await ensemble.advance(15_000)

@@ -33,7 +33,11 @@ const kinds: Readonly<Record<string, (index: number) => ReadOperation>> = {
 describe('the memory budget for watches', () => {
   const fixture = new Fixture()
   const watches = new WatchTable()
-  const streams = { open: (request: object) => ({ request, close() {} }), progress: new StreamProgress({} as never) }
+  const streams = {
+    open: (request: object) => ({ request, close() {} }),
+    window: { decodedCount: 0 },
+    progress: new StreamProgress({} as never),
+  }
   const host = { replica: { state: fixture.state }, watches, streams, readScheduler: { note() {} } }
   const reader = (id: typeof alice, memory: SharedLimit): SessionReads => {
     const session = { id, identities: [], options: { memory }, deliverEvent() {} }
