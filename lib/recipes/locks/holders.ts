@@ -3,7 +3,7 @@
  */
 
 import { below } from '../common/paths.ts'
-import { isContender, isLease, isShared, isWaiter } from './contenders.ts'
+import { isContender, isLease, isShared, isWaiter, permitsOf } from './contenders.ts'
 import { inSequence } from './sequences.ts'
 
 /**
@@ -33,6 +33,13 @@ export interface HoldersAndWaiters {
   readonly waitingCount: number
 }
 
+/** Omits the leases that have lost a race for the last permit, and are about to be deleted. */
+function withoutLosers(leases: readonly string[]): readonly string[] {
+  if (leases.every((name) => permitsOf(name) >= leases.length)) return leases
+  const losers = new Set(inSequence(leases).filter((name, earlier) => earlier >= permitsOf(name)))
+  return leases.filter((name) => !losers.has(name))
+}
+
 export function holdersAndWaitersIn(
   path: string,
   { names, leases, line: waitQueue }: ChildNames,
@@ -44,7 +51,10 @@ export function holdersAndWaitersIn(
   // exclusive contender holds the lock too.
   const writer = contenders.findIndex((name) => !isShared(name))
   const holding = writer === -1 ? contenders.length : Math.max(1, writer)
-  const holders = [...at(path, contenders.slice(0, holding)), ...at(below(path, 'leases'), [...leases].filter(isLease))]
+  const holders = [
+    ...at(path, contenders.slice(0, holding)),
+    ...at(below(path, 'leases'), withoutLosers([...leases].filter(isLease))),
+  ]
   const waiting = [
     ...at(path, contenders.slice(holding)),
     ...at(below(path, 'line'), inSequence([...waitQueue].filter(isWaiter))),
