@@ -233,8 +233,9 @@ export async function heldInTime(
   const wait = async (signal: AbortSignal | undefined): Promise<Lock> => {
     for (;;) {
       const held = await waitForHolders(context, path, () => take.wait(signal))
+      const cutOff = signal?.aborted === true && held.wasConfirmed ? options.signal : signal
       // If the lock was lost right after it was acquired, enqueue again.
-      if (await held.confirm(signal)) return held
+      if (await held.confirm(cutOff)) return held
       if (hasEnded(context)) throw sessionEndedError(context)
     }
   }

@@ -72,9 +72,15 @@ describe('lockStatus of a semaphore', () => {
   })
 })
 
-describe('callers that poll a semaphore with a permit for each', () => {
-  for (const gapMs of [7, 11])
-    it(`are served if they start ${gapMs} ms apart`, async () => {
+describe('callers that poll a semaphore with three permits', () => {
+  for (const [callers, timeoutMs, gapMs] of [
+    [3, 35, 7],
+    [3, 35, 11],
+    [4, 42, 6],
+    [6, 42, 6],
+    [6, 50, 6],
+  ] as const)
+    it(`are served if ${callers} start ${gapMs} ms apart, with a timeout of ${timeoutMs} ms`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, seed: 1, networkDelayMs: 5 })
       const follower = ensemble.coords.find(({ member }) => member.role !== 'leader') as Coord
       const end = ensemble.now + 1500
@@ -82,12 +88,12 @@ describe('callers that poll a semaphore with a permit for each', () => {
       const poll = async (_: unknown, index: number): Promise<void> => {
         await ensemble.sleep(1 + gapMs * index)
         while (ensemble.now < end && granted < 17) {
-          const lease = await follower.semaphore('/s', 3).acquire({ timeoutMs: 35 }).catch(ignoring('COORD_TIMEOUT'))
+          const lease = await follower.semaphore('/s', 3).acquire({ timeoutMs }).catch(ignoring('COORD_TIMEOUT'))
           if (lease !== undefined) granted += 1
           await lease?.release()
         }
       }
-      await ensemble.until(Promise.all(Array.from({ length: 3 }, poll)))
+      await ensemble.until(Promise.all(Array.from({ length: callers }, poll)))
       assert.ok(granted >= 17, `only ${granted} leases were granted`)
     })
 })
