@@ -34,6 +34,7 @@ describe('a process that ends after unref()', () => {
 
   for (const [action, warns] of Object.entries({
     submit: true,
+    add: true,
     create: true,
     'create in a session': true,
     'await a submit': false,

@@ -14,12 +14,23 @@ const coord = await joinEnsemble({
   ...options,
 })
 
+const sequential = { mode: 'persistent-sequential' } as const
+
+/** A fast host can answer a single write before the process ends. */
+async function repeat(write: () => Promise<unknown>): Promise<void> {
+  for (;;) await write()
+}
+
 const actions: Record<string, () => unknown> = {
   lock: () => coord.lock('/tool').then(() => 'locked'),
   'time out': () => coord.lock('/tool', { timeoutMs: 200 }).catch(({ code }) => code),
-  submit: () => void coord.jobs('mails').submit(1),
-  create: () => void coord.create('/a'),
-  'create in a session': async () => void (await coord.namespace('/').openSession()).create('/b'),
+  submit: () => void repeat(() => coord.jobs('mails').submit(1)),
+  add: () => void repeat(() => coord.counter('/count').add()),
+  create: () => void repeat(() => coord.create('/a', 1, sequential)),
+  async 'create in a session'() {
+    const session = await coord.namespace('/').openSession()
+    void repeat(() => session.create('/b', 1, sequential))
+  },
   'await a submit': () =>
     coord
       .jobs('mails')
