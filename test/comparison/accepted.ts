@@ -26,4 +26,12 @@ export const accepted: readonly Accepted[] = [
     scenariosMax: 1,
     reason: 'A run stops waiting for a queue whose room other producers take.',
   },
+  {
+    scenario: /^pipelines \| seed 120 \|/,
+    key: 'rejected unrelated writes',
+    before: [0, 0],
+    after: [1, 2],
+    scenariosMax: 2,
+    reason: "A task's submit resolves one microtask later, which changes this producer's race for the last room.",
+  },
 ]
