@@ -132,8 +132,10 @@ describe('argument validation', () => {
   }
 
   it('reports a missing await when the ifHeld option is a promise instead of a lock', async () => {
-    const ifHeld = odd(coord.lock('/lock'))
+    const locking = coord.lock('/lock')
+    const ifHeld = odd(locking)
     await refusesMisuse(/ifHeld must be a lock.*not a Promise: an await is missing/, coord.multi([], { ifHeld }))
+    await locking
   })
 })
 

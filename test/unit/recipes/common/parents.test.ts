@@ -1,7 +1,8 @@
 /** The parent nodes of recipes are containers, which are deleted some time after they become empty. */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../../lib/coord/client.ts'
-import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { createTestEnsemble, deploymentMode } from '../../../behaviour/modes/mode.ts'
+import { Replicas } from '../../../support/replicas.ts'
 
 type Use = (clients: readonly Client<Uint8Array>[], path: string) => Promise<unknown>
 
@@ -102,11 +103,19 @@ describe("one client's concurrent calls on a path that does not exist yet @slow"
       assert.deepEqual(seen, order)
     })
 
+  // At the level of 0.9.0, the first call has its lock after one round trip of 10 ms.
   for (const aborted of [0, 1])
-    for (const abortMs of [2, 12, 22])
-      it(`keep their order if call ${aborted} is aborted after ${abortMs} ms`, async () => {
-        await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 5, max: 5 } })
-        const coord = ensemble.coords.find(({ member }) => member.role !== 'leader') as Client<Uint8Array>
+    for (const [compatibleWith, abortMs] of [
+      ['0.8.0', 2],
+      ['0.8.0', 12],
+      ['0.8.0', 22],
+      ['0.9.0', 2],
+      ['0.9.0', 8],
+    ] as const)
+      it(`keep their order if call ${aborted} is aborted after ${abortMs} ms, at the level of ${compatibleWith}`, async () => {
+        const network = { delayMs: { min: 5, max: 5 } }
+        await using ensemble = new Replicas({ network, join: { compatibleWith }, inner: deploymentMode })
+        const [, { coord }] = await ensemble.three()
         const controller = new AbortController()
         const seen: number[] = []
         const settled = Promise.allSettled(
