@@ -78,7 +78,7 @@ steps_of() {
       simulated npx tsx test/simulation/placement/run.ts
       ;;
     simulation)
-      simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/
+      simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/ mixed-recipes/
       simulated env SEEDS=100 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
       simulated env SEEDS=4 npm run test:simulation -- --jobs 1 simulation/session-order/
       simulated env SEEDS=300 npm run test:simulation -- simulation/walk/
