@@ -19,6 +19,7 @@ export const publishedWorkloads: Readonly<Record<string, Partial<Sampling>>> = {
   linearizable: { seconds: 1 },
   mixed: { seconds: 1.5 },
   'durable-lock': { seconds: 1.5 },
+  'network-delay': { seconds: 1.5, warmUpSeconds: 10 },
   failover: {},
   hang: once,
   crash: once,
