@@ -76,10 +76,14 @@ const startEtcd: Start = async (route, stops) => {
     async beside(role) {
       const client = startEtcdLoad()
       stops.push(() => client.kill())
-      await client.ask('connect', { ports: [await portOf(servers, role)] })
+      // etcd elects a new leader after a stall of a second, so the roles can change between two windows.
+      const sample = async (command: string, options: object): Promise<Sample> => {
+        await client.ask('connect', { ports: [await portOf(servers, role)] })
+        return client.ask(command, options)
+      }
       return {
-        write: (seconds) => client.ask('run', { load, seconds }),
-        lock: (seconds) => client.ask('useLock', { path, seconds }),
+        write: (seconds) => sample('run', { load, seconds }),
+        lock: (seconds) => sample('useLock', { path, seconds }),
       }
     },
   }
