@@ -53,8 +53,15 @@ export const storeKinds: readonly StoreKind[] = [
   },
 ]
 
-/** Retries because a store creates files in the background. */
-const remove = (directory: string): void => rmSync(directory, { recursive: true, maxRetries: 10 })
+/** A store creates files in the background. The `maxRetries` of `rmSync` would not list the directory again. */
+function remove(directory: string): void {
+  try {
+    rmSync(directory, { recursive: true })
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
+    remove(directory)
+  }
+}
 
 export const replacements = {
   deleted: (directory: string): void => remove(directory),
