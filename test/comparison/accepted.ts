@@ -14,9 +14,26 @@ export const accepted: readonly Accepted[] = [
     scenario: /^shutdowns \| .* \| (\.then|await) \| .* \| exits \| quorum$/,
     key: 'lock passes on',
     before: [1300, 3000],
-    after: [10_000, 15_000],
+    // The 10 s of a session count from its last heartbeat, which precedes the exit.
+    after: [8000, 15_000],
     scenariosMax: 50,
     reason: "After an exit inside that run, the locks wait for the session's end. Releasing them allowed two writers.",
+  },
+  {
+    scenario: /^calls \| .* \| (long outage|cut off) \| before$/,
+    key: 'Counter.add',
+    before: 'COORD_NO_QUORUM',
+    after: 'COORD_CONNECTION_LOSS',
+    scenariosMax: 3,
+    reason: 'An add no longer starts with a read, so its write is in flight when the outage begins.',
+  },
+  {
+    scenario: /^calls \| embedded \| lost session \| before$/,
+    key: 'Counter.add',
+    before: 'ok',
+    after: 'COORD_CONNECTION_LOSS',
+    scenariosMax: 1,
+    reason: 'The next session can repeat a read, but not an add that is in flight.',
   },
   {
     scenario: /^pipelines \| optional submits/,
