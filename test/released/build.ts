@@ -1,8 +1,8 @@
 /** Builds of earlier releases, which the tests run alongside the current sources. */
+import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Worker } from 'node:worker_threads'
 import { brotliDecompressSync } from 'node:zlib'
 import type { connect } from '../../adapters/clients/client.ts'
 import type * as clients from '../../adapters/clients/index.ts'
@@ -121,12 +121,9 @@ export interface Output {
 /** Runs the `embedded-coord` CLI of a release. */
 export function runReleased(release: string, words: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Output> {
   const program = join(installed(release), 'dist/adapters/cli/main.js')
-  const worker = new Worker(program, { argv: [...words], env, stdout: true, stderr: true, execArgv: [] })
-  const texts = { out: '', error: '' }
-  worker.stdout.on('data', (text: Buffer) => (texts.out += text.toString()))
-  worker.stderr.on('data', (text: Buffer) => (texts.error += text.toString()))
   return new Promise((resolve, reject) => {
-    worker.once('error', reject)
-    worker.once('exit', (code) => resolve({ code, ...texts }))
+    const child = execFile(process.execPath, [program, ...words], { env }, (failure, out, error) =>
+      child.exitCode === null ? reject(failure) : resolve({ code: child.exitCode, out, error }),
+    )
   })
 }
