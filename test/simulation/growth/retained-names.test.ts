@@ -94,6 +94,22 @@ describe('names that stay in memory', () => {
     assert.deepEqual(growing, ['control'])
   })
 
+  // Only before Node.js 24 does a settled promise keep its async context.
+  it('@sample do not include the callers of a semaphore that is remembered as contended', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const contended = new Case(ensemble.coords[0], 'contended', async (client, id) => {
+      const semaphore = client.semaphore(`/${Number(id.slice(2))}`, 1)
+      await using _lease = await semaphore.acquire()
+      await assert.rejects(semaphore.acquire({ timeoutMs: 100 }), { code: 'COORD_TIMEOUT' })
+    })
+    const growing = await findGrowth(async () => {
+      await ensemble.until(contended.run(perRound))
+      await ensemble.advance(120_000)
+      return countNames([contended])
+    })
+    assert.deepEqual(growing, [])
+  })
+
   for (const readOnly of [false, true])
     it(`do not accumulate while calls fail without a quorum${readOnly ? ', with readOnly' : ''}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', readOnly })
