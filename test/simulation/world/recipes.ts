@@ -163,8 +163,8 @@ export class Recipe implements OperatedWorld, ClosingWorld {
       await this.eventually('it runs on all its machines', () => Promise.resolve(this.#isEverywhere()))
       await this.#workload.settle?.()
       this.#ending.abort()
-      const running = [...this.#running].filter(([, life]) => !life.isOver).map(([promise]) => promise)
-      await this.until(Promise.all(running))
+      const running = [...this.#running].filter(([, life]) => !life.isOver)
+      await this.until(Promise.all(running.map(([promise, life]) => this.#untilEndOrExit(promise, life))))
       await this.#world.scheduler.advance(tidyMs)
       await this.until(this.observer.sync())
       await this.#workload.check()
@@ -188,6 +188,13 @@ export class Recipe implements OperatedWorld, ClosingWorld {
       if (this.now >= limit) throw new Violation(this.#name, `not within ${limitMs} ms: ${what}`)
       await this.#world.scheduler.advance(250)
     }
+  }
+
+  /** A process that began to close before the faults healed can still exit, and its promises then never settle. */
+  async #untilEndOrExit(running: Promise<void>, { process }: ProcessLife): Promise<void> {
+    const ended = running.then(() => true)
+    const pause = () => new Promise<void>((resolve) => this.#world.scheduler.schedule(lookMs, () => resolve()))
+    while (!process.isDead) if (await Promise.race([ended, pause()])) return
   }
 
   #throwViolation(): void {
