@@ -123,7 +123,7 @@ export function runReleased(release: string, words: readonly string[], env: Node
   const program = join(installed(release), 'dist/adapters/cli/main.js')
   return new Promise((resolve, reject) => {
     const child = execFile(process.execPath, [program, ...words], { env }, (failure, out, error) =>
-      child.exitCode === null ? reject(failure) : resolve({ code: child.exitCode, out, error }),
+      child.exitCode === null ? reject(failure as Error) : resolve({ code: child.exitCode, out, error }),
     )
   })
 }
