@@ -181,6 +181,33 @@ describe('a copy of a configuration value', () => {
     assert.equal((await (await sessionOf('deploy')).treeCache('/c')).get('key'), 1)
   })
 
+  for (const ending of ['rollOut', 'rollback'])
+    it(`is ended by the ${ending} of a publisher that was admitted during a rollout`, async () => {
+      await coord.create('/c/key', 1, { acl: ownerOnly })
+      await (await coord.treeCache('/c')).rollOut({ key: 2 }, everyone)
+      await coord.setAcl('/c/key', team)
+      const tree = await (await sessionOf('deploy')).treeCache('/c')
+      await (ending === 'rollOut' ? tree.rollOut({ key: 3 }, everyone) : tree.rollback(0))
+      assert.equal((await coord.treeCache('/c')).get('key'), ending === 'rollOut' ? 3 : 1)
+      assert.deepEqual(await readableBy('stranger'), ending === 'rollOut' ? [] : ['/c/.history/r-0000000000'])
+    })
+
+  for (const remedy of ['setAcl', 'an operator'])
+    it(`is closed to a key's next owner, who can roll back with ${remedy}`, async () => {
+      await coord.create('/c/key', 1, { acl: ownerOnly })
+      const former = await coord.treeCache('/c')
+      await former.publish({ key: 2 })
+      await former.close()
+      const acl = [entry('heir', 'cdrwa')]
+      await coord.setAcl('/c/key', acl)
+      const heir = await sessionOf('heir')
+      const tree = await heir.treeCache('/c')
+      await assert.rejects(tree.rollback(0), { code: 'COORD_NO_AUTH', message: /change that ACL too, or .* operator/ })
+      if (remedy === 'setAcl') await coord.setAcl('/c/.history/r-0000000000', acl)
+      await (remedy === 'setAcl' ? tree.rollback(0) : operator.workAction('/c', 'rollBack', { id: '0' }))
+      assert.deepEqual([(await heir.getData('/c/key')).data, (await heir.getAcl('/c/key')).acl], [1, acl])
+    })
+
   it('can be replaced and widened if it rolls out the removal of a read-only key', async () => {
     await coord.create('/c/key', 1, { acl: READ_ACL })
     const tree = await coord.treeCache('/c')
