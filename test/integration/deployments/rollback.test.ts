@@ -160,6 +160,17 @@ for (const version of [oldestRelease, lastRelease]) {
 }
 
 describe('an upgrade of the voters', () => {
+  it('names the member that holds the level below that of an earlier leader', async () => {
+    const previous = await released(lastRelease)
+    await using members = new Members(await freePorts(3))
+    await members.restart(holding(oldestRelease), 0, 1, 2)
+    await members.restart(current, 0)
+    await members.restart(previous, 2)
+    await members.coords[2]?.transferLeadership('m2')
+    await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
+    assert.match((await members.levelLine()) ?? '', /^feature level 8 of 9, held back by m1 \(/)
+  })
+
   it('lets an observer of the previous release restart, and names it in the status', async () => {
     const previous = await released(lastRelease)
     await using members = new Members(await freePorts(4), 3)
