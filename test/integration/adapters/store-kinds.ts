@@ -8,6 +8,7 @@ import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
 import { lock } from '../../../adapters/storage-shared/lock.ts'
+import { codeOf } from '../../../lib/base/system-errors.ts'
 import type { Storage } from '../../../lib/ports/index.ts'
 
 export interface StoreKind {
@@ -58,7 +59,7 @@ function remove(directory: string): void {
   try {
     rmSync(directory, { recursive: true })
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
+    if (codeOf(error) !== 'ENOTEMPTY') throw error
     remove(directory)
   }
 }
