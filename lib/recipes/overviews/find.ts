@@ -29,19 +29,20 @@ const childrenMax = 1000
 /**
  * Searches the tree under `root` for recipes, such as queues and schedules, and yields them in no particular order.
  * Skips nodes that the session has no permission to read. Stops after listing the children of `visitsMax` nodes.
+ * Calls `onCutOff` whenever a limit makes it skip nodes.
  */
 export async function* findWork(
   session: RecipeSession,
   root: string,
   visitsMax: number = Number.POSITIVE_INFINITY,
+  onCutOff?: () => void,
 ): AsyncGenerator<FoundWork, void, undefined> {
   const parents = [root]
-  for (
-    let path = parents.pop(), visits = 0;
-    path !== undefined && visits < visitsMax;
-    path = parents.pop(), visits += 1
-  ) {
-    const children = (await listChildren(session, path, { limit: childrenMax }).catch(ignoring('COORD_NO_AUTH'))) ?? []
+  for (let path = parents.pop(), visits = 0; path !== undefined; path = parents.pop(), visits += 1) {
+    if (visits === visitsMax) return onCutOff?.()
+    const names = (await listChildren(session, path, { limit: childrenMax + 1 }).catch(ignoring('COORD_NO_AUTH'))) ?? []
+    if (names.length > childrenMax) onCutOff?.()
+    const children = names.slice(0, childrenMax)
     const kind = await kindOf(session, path, children)
     if (kind !== undefined) yield { kind, path }
     for (const [name, { numChildren }] of await statsIn(session, path, innerOf(kind, children)))

@@ -41,20 +41,25 @@ async function search(session: RecipeSession, top: string, found: Set<string>, n
 }
 
 /** Adds queues at any depth, for a client, which cannot ask the state machine. */
-async function walk(session: RecipeSession, top: string, found: Set<string>): Promise<void> {
-  for await (const { kind, path } of findWork(session, top, visitsMax)) if (kind === 'jobs') found.add(path)
+async function walk(session: RecipeSession, top: string, found: Set<string>, onCutOff?: () => void): Promise<void> {
+  for await (const { kind, path } of findWork(session, top, visitsMax, onCutOff)) if (kind === 'jobs') found.add(path)
 }
 
 /**
  * Summarizes the job queues that the context may read, for a caller that shows only the first `shown`. Outer namespaces
  * come first, but each takes at most half of those places while others wait, so that no tenant crowds out the rest.
+ * A client's search calls `onCutOff` if it may have missed queues.
  */
-export async function allJobs(context: RecipeContext, shown?: number): Promise<readonly JobsOverview[]> {
+export async function allJobs(
+  context: RecipeContext,
+  shown?: number,
+  onCutOff?: () => void,
+): Promise<readonly JobsOverview[]> {
   const top = absolutePath(context, '/')
   const found = new Set(await dispatchedQueues(context, top))
   await retryAcrossSessions(context, (session) => search(session, top, found, shown))
   if (context.jobQueues === undefined && shown === undefined)
-    await retryAcrossSessions(context, (session) => walk(session, top, found))
+    await retryAcrossSessions(context, (session) => walk(session, top, found, onCutOff))
   const counts = new Map<string, number>()
   const ranked = [...found].sort().map((path) => {
     const namespace = parentOf(parentOf(path))

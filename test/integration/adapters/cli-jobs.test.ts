@@ -177,6 +177,23 @@ describe('embedded-coord jobs', () => {
     assert.match(out, /mails +1 +0 +2/)
   })
 
+  for (const [limit, count, pathOf] of [
+    // The search also visits the root.
+    ['parents', 499, (index: number) => `/app/${index}/leaf`],
+    ['children', 1000, (index: number) => `/app/${index}`],
+  ] as const)
+    it(`says with --url that its search was cut off, only above the limit of ${limit}`, async () => {
+      await using server = await serveClients(coord, { port: 0, authenticate: () => ({ root: '/app' }) })
+      const list = () => cli(['jobs', '--json', '--url', server.address], { COORD_PEERS: undefined })
+      const create = (index: number) => coord.create(pathOf(index), undefined, { parents: true })
+      await Promise.all(Array.from({ length: count }, (_, index) => create(index)))
+      assert.equal((await list()).error, '')
+      await create(count)
+      const { code, out, error } = await list()
+      assert.deepEqual([code, JSON.parse(out)], [0, []])
+      assert.match(error, /^the search was cut off.*\n?$/)
+    })
+
   it('exports metrics for job counts, worker counts and the age of the oldest job', async () => {
     const registered = new Map<string, { get(): { values: { value: number; labels: object }[] } }>()
     const registry = {

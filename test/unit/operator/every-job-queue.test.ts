@@ -82,7 +82,7 @@ describe('job queues beyond a limit', () => {
     const { oldestAt, ...others } = jobs[100] ?? assert.fail()
     assert.deepEqual(others, { name: '/other', waiting: 4, running: 0, failed: 1, workers: 1 })
     assert.deepEqual([jobs.length, typeof oldestAt], [101, 'number'])
-    const { name, omitted } = (await allSummaries(context, 10)).at(-1) ?? {}
+    const { name, omitted } = (await allSummaries(context, { max: 10 })).at(-1) ?? {}
     assert.deepEqual([name, omitted], ['/c1104/jobs/mails', 95])
   })
 
