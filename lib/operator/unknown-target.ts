@@ -35,7 +35,7 @@ async function search(
 export function workPaths(context: RecipeContext, kind: WorkKind): Promise<readonly string[]> {
   return search(context, async (session) => {
     const paths: string[] = []
-    for await (const found of findWork(session, absolutePath(context, '/'), visitsMax))
+    for await (const found of findWork(session, absolutePath(context, '/'), { visitsMax }))
       if (found.kind === kind) paths.push(found.path.slice(context.root.length))
     return paths
   })

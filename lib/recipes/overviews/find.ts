@@ -26,27 +26,39 @@ interface FoundWork {
  */
 const childrenMax = 1000
 
+interface SearchOptions {
+  /** The number of nodes whose children are listed before the search stops. */
+  readonly visitsMax?: number
+  /** The number of nodes to visit concurrently, which saves a client round trips. */
+  readonly concurrency?: number
+  /** Called whenever a limit makes the search skip nodes. */
+  readonly onCutOff?: (() => void) | undefined
+}
+
 /**
  * Searches the tree under `root` for recipes, such as queues and schedules, and yields them in no particular order.
- * Skips nodes that the session has no permission to read. Stops after listing the children of `visitsMax` nodes.
- * Calls `onCutOff` whenever a limit makes it skip nodes.
+ * Skips nodes that the session has no permission to read.
  */
 export async function* findWork(
   session: RecipeSession,
   root: string,
-  visitsMax: number = Number.POSITIVE_INFINITY,
-  onCutOff?: () => void,
+  { visitsMax = Number.POSITIVE_INFINITY, concurrency = 1, onCutOff }: SearchOptions = {},
 ): AsyncGenerator<FoundWork, void, undefined> {
   const parents = [root]
-  for (let path = parents.pop(), visits = 0; path !== undefined; path = parents.pop(), visits += 1) {
-    if (visits === visitsMax) return onCutOff?.()
+  const visit = async (path: string): Promise<FoundWork[]> => {
     const names = (await listChildren(session, path, { limit: childrenMax + 1 }).catch(ignoring('COORD_NO_AUTH'))) ?? []
     if (names.length > childrenMax) onCutOff?.()
     const children = names.slice(0, childrenMax)
     const kind = await kindOf(session, path, children)
-    if (kind !== undefined) yield { kind, path }
     for (const [name, { numChildren }] of await statsIn(session, path, innerOf(kind, children)))
       if (numChildren > 0) parents.push(below(path, name))
+    return kind === undefined ? [] : [{ kind, path }]
+  }
+  for (let visitsLeft = visitsMax; parents.length > 0; ) {
+    if (visitsLeft === 0) return onCutOff?.()
+    const paths = parents.splice(-Math.min(concurrency, visitsLeft))
+    visitsLeft -= paths.length
+    yield* (await Promise.all(paths.map(visit))).flat()
   }
 }
 

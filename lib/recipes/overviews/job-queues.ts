@@ -7,7 +7,7 @@ import { retryAcrossSessions } from '../common/retries.ts'
 import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../jobs/overview.ts'
 import { findWork } from './find.ts'
 
-/** The number of parent nodes that `walk` visits. Each costs two round trips. */
+/** The number of parent nodes that `walk` visits. */
 const visitsMax = 500
 
 /** The number of top-level nodes that `search` treats as namespaces. */
@@ -42,7 +42,8 @@ async function search(session: RecipeSession, top: string, found: Set<string>, n
 
 /** Adds queues at any depth, for a client, which cannot ask the state machine. */
 async function walk(session: RecipeSession, top: string, found: Set<string>, onCutOff?: () => void): Promise<void> {
-  for await (const { kind, path } of findWork(session, top, visitsMax, onCutOff)) if (kind === 'jobs') found.add(path)
+  for await (const { kind, path } of findWork(session, top, { visitsMax, concurrency: 50, onCutOff }))
+    if (kind === 'jobs') found.add(path)
 }
 
 /**

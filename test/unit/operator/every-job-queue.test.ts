@@ -7,6 +7,7 @@ import { localContext } from '../../../lib/recipes/overviews/local-context.ts'
 import { ensembleWorkOf } from '../../../lib/recipes/overviews/observed-work.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { until } from '../../support/until.ts'
+import { VirtualFleet } from '../remote/fleet.ts'
 
 const options = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
 const salaries = '/teams/payroll/jobs/salaries'
@@ -66,6 +67,18 @@ describe('a nested job queue', () => {
     await coord.create('/shop/items', 1, { acl: [{ scheme: 'world', id: 'anyone', permissions: 'c' }] })
     const names = (await allSummaries(coord.recipeContext())).map(({ name }) => name)
     assert.deepEqual(names, ['/customers/eu/ann/jobs/mails'])
+  })
+
+  it('costs a client no round trip for each parent that it searches', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 20, max: 20 } })
+    const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
+    const create = (_: unknown, id: number) => client.create(`/users/${id}/name`, 1, { parents: true })
+    await fleet.until(Promise.all(Array.from({ length: 400 }, create)))
+    await fleet.until(client.namespace('/users/7').jobs('mails').submit(1))
+    const since = fleet.now
+    assert.equal((await fleet.until(allSummaries(client.recipeContext()))).length, 1)
+    const roundTrips = (fleet.now - since) / 40
+    assert.ok(roundTrips < 60, `${roundTrips} round trips`)
   })
 })
 

@@ -71,12 +71,9 @@ describe('command line validation', () => {
   })
 
   it('rejects connection flags that would have no effect', () => {
-    assert.throws(() => new Ensemble({ peers: '' }, {}, assert.fail), /--peers is empty/)
+    assert.throws(() => new Ensemble({ peers: '' }, {}), /--peers is empty/)
     const tls = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' }
-    assert.throws(
-      () => new Ensemble({ url: 'wss://127.0.0.1:1/coord', ...tls }, {}, assert.fail),
-      /NODE_EXTRA_CA_CERTS/,
-    )
+    assert.throws(() => new Ensemble({ url: 'wss://127.0.0.1:1/coord', ...tls }, {}), /NODE_EXTRA_CA_CERTS/)
   })
 })
 
@@ -102,7 +99,7 @@ describe('CLI help', () => {
   })
 
   it('includes the connection flags in a suggested command', () => {
-    const line = new Ensemble({ share: '/var/lib/my app' }, {}, assert.fail).commandLine('jobs', 'mails', 'resume')
+    const line = new Ensemble({ share: '/var/lib/my app' }, {}).commandLine('jobs', 'mails', 'resume')
     assert.equal(line, "embedded-coord jobs mails resume --share '/var/lib/my app'")
   })
 })
