@@ -8,8 +8,7 @@ import { fromJson } from '../common/json.ts'
 import type { HandleOptions } from '../common/options.ts'
 import { checkAudience, type RollOutAudience } from './rollout.ts'
 
-export const historyName = '.history'
-export const rollOutName = '.rollout'
+export { historyName, rollOutName } from '../../core/tree/copied-keys.ts'
 
 /** Encoded values by key. Undefined means that the key has no value. */
 export type Values = ReadonlyMap<string, Uint8Array | undefined>

@@ -120,6 +120,15 @@ describe('a copy of a configuration value', () => {
         assert.deepEqual([(await coord.getData('/c/key')).data, await aclAt('/c/key')], ['secret', ownerOnly])
       })
 
+  it('leaves a public key with the owner that has recreated it', async () => {
+    await coord.create('/c/key', 1, { acl: [...READ_ACL, ...ownerOnly] })
+    await (await coord.treeCache('/c')).publish({ key: undefined })
+    const [heir, acl] = [await sessionOf('heir'), [...READ_ACL, entry('heir', 'cdrwa')]]
+    await heir.create('/c/key', 2, { acl })
+    await (await heir.treeCache('/c')).rollback(0)
+    assert.deepEqual([(await heir.getData('/c/key')).data, (await heir.getAcl('/c/key')).acl], [1, acl])
+  })
+
   it('keeps the ACL that the application has set since', async () => {
     await coord.create('/c/opened', 1, { acl: ownerOnly })
     await coord.create('/c/closed', 1)
@@ -174,17 +183,19 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual(await aclAt('/c/.rollout'), aclOf('10.0.0.0/16'))
   })
 
-  it('does not stop a reader that was admitted during a rollout', async () => {
+  it('does not stop a reader that may not read it', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await (await coord.treeCache('/c')).rollOut({ key: 2 }, { percent: 0 })
+    await coord.setAcl('/c/.rollout', ownerOnly)
     await coord.setAcl('/c/key', team)
     assert.equal((await (await sessionOf('deploy')).treeCache('/c')).get('key'), 1)
   })
 
   for (const ending of ['rollOut', 'rollback'])
-    it(`is ended by the ${ending} of a publisher that was admitted during a rollout`, async () => {
+    it(`is ended by the ${ending} of a publisher that may not read it`, async () => {
       await coord.create('/c/key', 1, { acl: ownerOnly })
       await (await coord.treeCache('/c')).rollOut({ key: 2 }, everyone)
+      await coord.setAcl('/c/.rollout', ownerOnly)
       await coord.setAcl('/c/key', team)
       const tree = await (await sessionOf('deploy')).treeCache('/c')
       await (ending === 'rollOut' ? tree.rollOut({ key: 3 }, everyone) : tree.rollback(0))
@@ -193,11 +204,12 @@ describe('a copy of a configuration value', () => {
     })
 
   for (const remedy of ['setAcl', 'an operator'])
-    it(`is closed to a key's next owner, who can roll back with ${remedy}`, async () => {
+    it(`can be closed to a key's next owner, who can roll back with ${remedy}`, async () => {
       await coord.create('/c/key', 1, { acl: ownerOnly })
       const former = await coord.treeCache('/c')
       await former.publish({ key: 2 })
       await former.close()
+      await coord.setAcl('/c/.history/r-0000000000', ownerOnly)
       const acl = [entry('heir', 'cdrwa')]
       await coord.setAcl('/c/key', acl)
       const heir = await sessionOf('heir')

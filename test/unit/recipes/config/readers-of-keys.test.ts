@@ -1,0 +1,139 @@
+/** Whoever may read all keys of a revision or rollout may read that copy, and nobody else gains access. */
+
+import assert from 'node:assert/strict'
+import { aclLimits } from '../../../../lib/core/tree/acl.ts'
+import { keyListBytesMax, keysIn, withKeys } from '../../../../lib/core/tree/copied-keys.ts'
+import { type Coord, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
+import { otherClient } from '../../../support/other-client.ts'
+import { until } from '../../../support/until.ts'
+
+const entry = (user: string, permissions = 'cdrwa') => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions })
+const [owner, heir] = [entry('owner'), entry('heir')]
+const [revision, rollOut] = ['/c/.history/r-0000000000', '/c/.rollout']
+const everyone = { percent: 100 }
+
+describe('a reader of the keys of a configuration', () => {
+  let coord: Coord<unknown>
+
+  beforeEach(async () => {
+    coord = await joinEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 60_000 })
+    await coord.addAuth('digest', 'owner:pw')
+    await coord.create('/c')
+    for (const key of ['a', 'b']) await coord.create(`/c/${key}`, 1, { acl: [owner] })
+  })
+
+  afterEach(() => coord.close())
+
+  const setAcls = (acl: typeof OPEN_ACL) => Promise.all(['/c/a', '/c/b'].map((path) => coord.setAcl(path, acl)))
+  const treeOf = async (user: string) => (await otherClient(coord, user)).treeCache('/c', { member: 'm' })
+
+  async function makeCopies(options = {}): Promise<void> {
+    await using tree = await coord.treeCache('/c', options)
+    await tree.publish({ a: 2, b: 2 })
+    await tree.rollOut({ a: 3, b: 3 }, everyone)
+  }
+
+  async function readableBy(user: string): Promise<string[]> {
+    const paths = [revision, rollOut]
+    const results = await (await otherClient(coord, user)).multiRead(paths.map((path) => ({ type: 'getData', path })))
+    return paths.filter((_, index) => results[index]?.type === 'getData')
+  }
+
+  for (const others of [[], READ_ACL])
+    it(`takes over the copies of ${others.length ? 'public' : 'secret'} keys after setAcl on only the keys`, async () => {
+      await setAcls([...others, owner])
+      await makeCopies()
+      await setAcls([...others, heir])
+      const tree = await treeOf('heir')
+      assert.deepEqual([tree.get('a'), (await tree.revisions()).length], [3, 1])
+      await tree.widenRollOut({ members: ['m'] })
+      assert.equal((await readableBy('stranger')).length, 2 * others.length)
+      await tree.completeRollOut()
+      await tree.rollback(0)
+      assert.equal(tree.get('a'), 1)
+    })
+
+  it('cancels an earlier rollout by publishing one of its keys, and only then', async () => {
+    await makeCopies()
+    await setAcls([owner, heir])
+    const tree = await treeOf('heir')
+    await tree.publish({ other: 1 })
+    assert.notEqual(await coord.exists(rollOut), undefined)
+    await tree.publish({ a: 4 })
+    assert.deepEqual([tree.get('a'), await coord.exists(rollOut)], [4, undefined])
+  })
+
+  it('follows a rollout with one identity per key, each of which reads nothing alone', async () => {
+    await coord.setAcl('/c/a', [owner, entry('ann', 'r')])
+    await coord.setAcl('/c/b', [owner, entry('bob', 'r')])
+    const both = await otherClient(coord, 'ann')
+    await both.addAuth('digest', 'bob:pw')
+    const [canary, tree] = [await both.treeCache('/c', { member: 'm' }), await coord.treeCache('/c')]
+    const events: string[] = []
+    await both.addWatch(rollOut, 'persistent', ({ type }) => events.push(type))
+    await tree.publish({ a: 2, b: 2 })
+    await tree.rollOut({ a: 3, b: 3 }, { percent: 0 })
+    await tree.widenRollOut(everyone)
+    await until('the canary has the candidate', () => canary.get('a') === 3)
+    assert.deepEqual([await readableBy('ann'), await readableBy('bob')], [[], []])
+    await tree.cancelRollOut()
+    await until('the canary has the published value', () => canary.get('a') === 2)
+    assert.deepEqual(events, ['created', 'changed', 'deleted'])
+  })
+
+  it('reads no former secret of keys that have become public', async () => {
+    await makeCopies()
+    await setAcls(OPEN_ACL)
+    assert.deepEqual(await readableBy('stranger'), [rollOut])
+  })
+
+  it('gains nothing by recreating the keys', async () => {
+    await makeCopies()
+    for (const path of ['/c/a', '/c/b']) {
+      await coord.delete(path)
+      await coord.create(path, 0, { acl: [heir] })
+    }
+    assert.deepEqual(await readableBy('heir'), [])
+  })
+
+  for (const way of ['the acl option', 'setAcl'])
+    it(`reads no copy that ${way} protects`, async () => {
+      await makeCopies(way === 'setAcl' ? {} : { acl: [owner] })
+      if (way === 'setAcl') for (const path of [revision, rollOut]) await coord.setAcl(path, [owner])
+      await setAcls([owner, heir])
+      assert.deepEqual(await readableBy('heir'), [])
+    })
+
+  for (const excess of [0, 1])
+    it(`reads ${excess ? 'no copy above' : 'the copies at'} the limit of ACL entries`, async () => {
+      await makeCopies()
+      const others = Array.from({ length: aclLimits.entries - 2 + excess }, (_, id) => entry(`u${id}`))
+      await coord.setAcl('/c/a', [heir])
+      await coord.setAcl('/c/b', [heir, ...others])
+      assert.deepEqual(await readableBy('heir'), excess ? [] : [revision, rollOut])
+    })
+})
+
+describe("a copy's list of keys", () => {
+  const json = new TextEncoder().encode('{"a":null}')
+  const listOf = (key: string) => [{ key, czxid: '7', mayBePublic: false }]
+
+  it('keeps any name, and leaves the JSON valid', () => {
+    for (const key of ['', 'a/b', 'é,"%:1:']) {
+      const data = withKeys(json, listOf(key))
+      assert.deepEqual(keysIn(data), listOf(key))
+      assert.deepEqual(Object.values(JSON.parse(new TextDecoder().decode(data))), [null, null])
+    }
+  })
+
+  it('is left out above its limit', () => {
+    const longest = 'k'.repeat(keyListBytesMax - (withKeys(json, listOf('')).length - json.length + 1))
+    assert.deepEqual(keysIn(withKeys(json, listOf(longest))), listOf(longest))
+    assert.deepEqual(withKeys(json, listOf(`${longest}k`)), json)
+  })
+
+  it('is ignored as a whole if an item is invalid', () => {
+    for (const item of ['', '7:2:a', '7:0:%'])
+      assert.deepEqual(keysIn(new TextEncoder().encode(`{"a":null,".keys=7:0:a,${item}":null}`)), [])
+  })
+})
