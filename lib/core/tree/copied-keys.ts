@@ -8,6 +8,7 @@ import { valueOfText } from '../../base/bytes.ts'
 import { aclLimits, type Identity, isPermitted, openAcl } from './acl.ts'
 import type { DataTree } from './data-tree.ts'
 import { nameOf, parentOf } from './path.ts'
+import type { WatchEvent } from './watch-table.ts'
 
 export const historyName = '.history'
 export const rollOutName = '.rollout'
@@ -15,8 +16,8 @@ export const rollOutName = '.rollout'
 export interface CopiedKey {
   /** The key's path, relative to the configuration. */
   readonly key: string
-  /** The czxid of the key's node. Another node with the same name grants nothing. */
-  readonly czxid: string
+  /** The czxid of the key's node: a namesake grants nothing. Undefined if the key was open or missing. */
+  readonly czxid: string | undefined
   /** Whether a `world` entry counts. It does not for a former secret, which must not become public with its key. */
   readonly mayBePublic: boolean
 }
@@ -29,7 +30,9 @@ export const keyListBytesMax = 4096
 
 /** Appends the list to the JSON of an object. */
 export function withKeys(json: Uint8Array, keys: readonly CopiedKey[]): Uint8Array {
-  const items = keys.map(({ key, czxid, mayBePublic }) => `${czxid}:${Number(mayBePublic)}:${encodeURIComponent(key)}`)
+  const items = keys.map(
+    ({ key, czxid = '', mayBePublic }) => `${czxid}:${Number(mayBePublic)}:${encodeURIComponent(key)}`,
+  )
   const list = valueOfText(listStart + items.join() + listEnd)
   if (keys.length === 0 || list.length > keyListBytesMax) return json
   const data = new Uint8Array(json.length - 1 + list.length)
@@ -38,15 +41,18 @@ export function withKeys(json: Uint8Array, keys: readonly CopiedKey[]): Uint8Arr
   return data
 }
 
+const decoder = new TextDecoder()
+const tailOf = (data: Uint8Array | undefined, length: number): string => decoder.decode(data?.subarray(-length))
+
 /** Returns no keys if the list is missing or invalid. */
 export function keysIn(data: Uint8Array | undefined): readonly CopiedKey[] {
-  const tail = new TextDecoder().decode(data?.subarray(-keyListBytesMax))
+  const tail = tailOf(data, keyListBytesMax)
   const start = tail.lastIndexOf(listStart)
   if (start === -1 || !tail.endsWith(listEnd)) return []
   const keys: CopiedKey[] = []
   for (const item of tail.slice(start + listStart.length, -listEnd.length).split(',')) {
-    const [, czxid, flag, name = ''] = /^(\d+):([01]):([^"]*)$/.exec(item) ?? []
-    if (czxid === undefined) return []
+    const [, czxid, flag, name = ''] = /^(\d+)?:([01]):([^"]*)$/.exec(item) ?? []
+    if (flag === undefined) return []
     try {
       keys.push({ key: decodeURIComponent(name), czxid, mayBePublic: flag === '1' })
     } catch {
@@ -74,20 +80,18 @@ export function mayReadKeysOf(tree: DataTree, path: string, identities: readonly
     for (const name of key === '' ? [] : key.split('/')) node = node && tree.childOf(node, name)
     const acl = node?.acl ?? openAcl
     entriesLeft -= acl.length
-    if (node === undefined || `${node.czxid}` !== czxid || entriesLeft < 0) return false
+    if ((czxid !== undefined && `${node?.czxid}` !== czxid) || entriesLeft < 0) return false
     if (!isPermitted(mayBePublic ? acl : acl.filter(({ scheme }) => scheme !== 'world'), 'r', identities)) return false
   }
   return keys.length > 0
 }
 
-/** Whether the identities get a rollout's watch event. A deleted rollout has no list, so its parent's ACL decides. */
-export function mayWatchRollOut(
-  tree: DataTree,
-  { type, path }: { readonly type: string; readonly path: string },
-  identities: readonly Identity[],
-): boolean {
-  if (nameOf(path) !== rollOutName) return false
-  if (type !== 'deleted') return mayReadKeysOf(tree, path, identities)
-  const parent = tree.find(parentOf(path))
-  return parent !== undefined && isPermitted(parent.acl, 'r', identities)
+/**
+ * Whether a rollout's watch event goes to these identities because they may list its parent. Checking the keys instead
+ * would be too slow for each event, and would hide the end of a rollout from the readers of its former keys.
+ */
+export function mayWatchRollOut(tree: DataTree, { type, path }: WatchEvent, identities: readonly Identity[]): boolean {
+  const parent = nameOf(path) === rollOutName ? tree.find(parentOf(path)) : undefined
+  if (parent === undefined || !isPermitted(parent.acl, 'r', identities)) return false
+  return type === 'deleted' || tailOf(tree.childOf(parent, rollOutName)?.data, listEnd.length) === listEnd
 }

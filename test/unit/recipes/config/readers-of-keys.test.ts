@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { aclLimits } from '../../../../lib/core/tree/acl.ts'
 import { keyListBytesMax, keysIn, withKeys } from '../../../../lib/core/tree/copied-keys.ts'
 import { type Coord, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
+import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { otherClient } from '../../../support/other-client.ts'
 import { until } from '../../../support/until.ts'
 
@@ -86,6 +87,37 @@ describe('a reader of the keys of a configuration', () => {
     await setAcls(OPEN_ACL)
     assert.deepEqual(await readableBy('stranger'), [rollOut])
   })
+
+  it('needs access to a key that was protected only later', async () => {
+    await coord.setAcl('/c/b', OPEN_ACL)
+    await makeCopies()
+    await coord.setAcl('/c/a', [heir])
+    assert.deepEqual(await readableBy('heir'), [revision, rollOut])
+    await coord.setAcl('/c/b', [owner])
+    assert.deepEqual(await readableBy('heir'), [])
+  })
+
+  for (const options of [{}, { acl: [owner] }])
+    it(`drops a rollout that is replaced by one that it may not read, ${'acl' in options ? 'with' : 'without'} acl`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
+      const [publisher, reader] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
+      const scenario = async () => {
+        await Promise.all([publisher.addAuth('digest', 'owner:pw'), reader.addAuth('digest', 'heir:pw')])
+        await publisher.create('/c', 1, { acl: [owner] })
+        await publisher.create('/c/a', 1, { acl: [owner] })
+        await (await publisher.cache('/c')).rollOut(2, everyone)
+        await publisher.setAcl('/c', [owner, heir])
+        await reader.sync()
+        const canary = await reader.cache('/c')
+        assert.equal(canary.value, 2)
+        await (await publisher.treeCache('/c', options)).rollOut({ a: 2 }, everyone)
+        return canary
+      }
+      const canary = await ensemble.until(scenario())
+      // A rollout with its own ACL sends no event, so the cache's periodic check finds it.
+      await ensemble.advance('acl' in options ? 60_000 : 100)
+      assert.deepEqual([canary.value, canary.stale], [1, false])
+    })
 
   it('gains nothing by recreating the keys', async () => {
     await makeCopies()

@@ -129,6 +129,14 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual([(await heir.getData('/c/key')).data, (await heir.getAcl('/c/key')).acl], [1, acl])
   })
 
+  it('makes a read-only key read-only again, if an open key has taken its name', async () => {
+    await coord.create('/c/key', 1, { acl: READ_ACL })
+    const tree = await coord.treeCache('/c')
+    for (const key of [undefined, 2]) await tree.publish({ key })
+    await tree.rollback(0)
+    assert.deepEqual(await aclAt('/c/key'), READ_ACL)
+  })
+
   it('keeps the ACL that the application has set since', async () => {
     await coord.create('/c/opened', 1, { acl: ownerOnly })
     await coord.create('/c/closed', 1)
