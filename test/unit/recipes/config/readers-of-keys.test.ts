@@ -9,7 +9,7 @@ import { otherClient } from '../../../support/other-client.ts'
 import { until } from '../../../support/until.ts'
 
 const entry = (user: string, permissions = 'cdrwa') => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions })
-const [owner, heir] = [entry('owner'), entry('heir')]
+const [owner, newOwner] = [entry('owner'), entry('newOwner')]
 const [revision, rollOut] = ['/c/.history/r-0000000000', '/c/.rollout']
 const everyone = { percent: 100 }
 
@@ -44,11 +44,11 @@ describe('a reader of the keys of a configuration', () => {
     it(`takes over the copies of ${others.length ? 'public' : 'secret'} keys after setAcl on only the keys`, async () => {
       await setAcls([...others, owner])
       await makeCopies()
-      await setAcls([...others, heir])
-      const tree = await treeOf('heir')
+      await setAcls([...others, newOwner])
+      const tree = await treeOf('newOwner')
       assert.deepEqual([tree.get('a'), (await tree.revisions()).length], [3, 1])
       await tree.widenRollOut({ members: ['m'] })
-      assert.equal((await readableBy('stranger')).length, 2 * others.length)
+      assert.equal((await readableBy('guest')).length, 2 * others.length)
       await tree.completeRollOut()
       await tree.rollback(0)
       assert.equal(tree.get('a'), 1)
@@ -56,8 +56,8 @@ describe('a reader of the keys of a configuration', () => {
 
   it('cancels an earlier rollout by publishing one of its keys, and only then', async () => {
     await makeCopies()
-    await setAcls([owner, heir])
-    const tree = await treeOf('heir')
+    await setAcls([owner, newOwner])
+    const tree = await treeOf('newOwner')
     await tree.publish({ other: 1 })
     assert.notEqual(await coord.exists(rollOut), undefined)
     await tree.publish({ a: 4 })
@@ -85,16 +85,16 @@ describe('a reader of the keys of a configuration', () => {
   it('reads no former secret of keys that have become public', async () => {
     await makeCopies()
     await setAcls(OPEN_ACL)
-    assert.deepEqual(await readableBy('stranger'), [rollOut])
+    assert.deepEqual(await readableBy('guest'), [rollOut])
   })
 
   it('needs access to a key that was protected only later', async () => {
     await coord.setAcl('/c/b', OPEN_ACL)
     await makeCopies()
-    await coord.setAcl('/c/a', [heir])
-    assert.deepEqual(await readableBy('heir'), [revision, rollOut])
+    await coord.setAcl('/c/a', [newOwner])
+    assert.deepEqual(await readableBy('newOwner'), [revision, rollOut])
     await coord.setAcl('/c/b', [owner])
-    assert.deepEqual(await readableBy('heir'), [])
+    assert.deepEqual(await readableBy('newOwner'), [])
   })
 
   for (const options of [{}, { acl: [owner] }])
@@ -102,11 +102,11 @@ describe('a reader of the keys of a configuration', () => {
       await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
       const [publisher, reader] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
       const scenario = async () => {
-        await Promise.all([publisher.addAuth('digest', 'owner:pw'), reader.addAuth('digest', 'heir:pw')])
+        await Promise.all([publisher.addAuth('digest', 'owner:pw'), reader.addAuth('digest', 'newOwner:pw')])
         await publisher.create('/c', 1, { acl: [owner] })
         await publisher.create('/c/a', 1, { acl: [owner] })
         await (await publisher.cache('/c')).rollOut(2, everyone)
-        await publisher.setAcl('/c', [owner, heir])
+        await publisher.setAcl('/c', [owner, newOwner])
         await reader.sync()
         const canary = await reader.cache('/c')
         assert.equal(canary.value, 2)
@@ -123,26 +123,26 @@ describe('a reader of the keys of a configuration', () => {
     await makeCopies()
     for (const path of ['/c/a', '/c/b']) {
       await coord.delete(path)
-      await coord.create(path, 0, { acl: [heir] })
+      await coord.create(path, 0, { acl: [newOwner] })
     }
-    assert.deepEqual(await readableBy('heir'), [])
+    assert.deepEqual(await readableBy('newOwner'), [])
   })
 
   for (const way of ['the acl option', 'setAcl'])
     it(`reads no copy that ${way} protects`, async () => {
       await makeCopies(way === 'setAcl' ? {} : { acl: [owner] })
       if (way === 'setAcl') for (const path of [revision, rollOut]) await coord.setAcl(path, [owner])
-      await setAcls([owner, heir])
-      assert.deepEqual(await readableBy('heir'), [])
+      await setAcls([owner, newOwner])
+      assert.deepEqual(await readableBy('newOwner'), [])
     })
 
   for (const excess of [0, 1])
     it(`reads ${excess ? 'no copy above' : 'the copies at'} the limit of ACL entries`, async () => {
       await makeCopies()
       const others = Array.from({ length: aclLimits.entries - 2 + excess }, (_, id) => entry(`u${id}`))
-      await coord.setAcl('/c/a', [heir])
-      await coord.setAcl('/c/b', [heir, ...others])
-      assert.deepEqual(await readableBy('heir'), excess ? [] : [revision, rollOut])
+      await coord.setAcl('/c/a', [newOwner])
+      await coord.setAcl('/c/b', [newOwner, ...others])
+      assert.deepEqual(await readableBy('newOwner'), excess ? [] : [revision, rollOut])
     })
 })
 

@@ -57,11 +57,11 @@ describe('a copy of a configuration value', () => {
       await tree.rollOut({ other: 0 }, everyone)
       await tree.rollOut({ key: 3 }, { percent: 0 })
       await tree.widenRollOut(everyone)
-      assert.deepEqual(await readableBy('stranger'), [])
+      assert.deepEqual(await readableBy('guest'), [])
       assert.deepEqual([await aclAt('/c/.rollout'), await aclAt('/c/.history/r-0000000000')], [acl, acl])
       assert.equal((await (await sessionOf('reader')).treeCache('/c', { member: 'm' })).get('key'), 3)
       await tree.rollOut({ other: 0 }, everyone)
-      assert.deepEqual(await readableBy('stranger'), ['/c/.rollout'])
+      assert.deepEqual(await readableBy('guest'), ['/c/.rollout'])
     })
 
     for (const undo of ['rollback', "operator's rollback", 'revert'])
@@ -92,7 +92,7 @@ describe('a copy of a configuration value', () => {
     await secrets.publish({ password: 2, key: undefined })
     await flags.publish({ flag: undefined })
     await operator.workAction('/c', 'rollBack', { id: `${good}` })
-    assert.deepEqual(await readableBy('stranger'), ['/c/flag', '/c/.history/r-0000000001', '/c/.history/r-0000000003'])
+    assert.deepEqual(await readableBy('guest'), ['/c/flag', '/c/.history/r-0000000001', '/c/.history/r-0000000003'])
   })
 
   it("is no more open than the recipe's ACL either", async () => {
@@ -105,7 +105,7 @@ describe('a copy of a configuration value', () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await operator.delete('/c/key')
     await operator.revert('/c/key')
-    assert.deepEqual([await aclAt('/c/key'), await readableBy('stranger')], [ownerOnly, []])
+    assert.deepEqual([await aclAt('/c/key'), await readableBy('guest')], [ownerOnly, []])
   })
 
   for (const undo of ['rollback', 'revert'])
@@ -123,10 +123,10 @@ describe('a copy of a configuration value', () => {
   it('leaves a public key with the owner that has recreated it', async () => {
     await coord.create('/c/key', 1, { acl: [...READ_ACL, ...ownerOnly] })
     await (await coord.treeCache('/c')).publish({ key: undefined })
-    const [heir, acl] = [await sessionOf('heir'), [...READ_ACL, entry('heir', 'cdrwa')]]
-    await heir.create('/c/key', 2, { acl })
-    await (await heir.treeCache('/c')).rollback(0)
-    assert.deepEqual([(await heir.getData('/c/key')).data, (await heir.getAcl('/c/key')).acl], [1, acl])
+    const [newOwner, acl] = [await sessionOf('newOwner'), [...READ_ACL, entry('newOwner', 'cdrwa')]]
+    await newOwner.create('/c/key', 2, { acl })
+    await (await newOwner.treeCache('/c')).rollback(0)
+    assert.deepEqual([(await newOwner.getData('/c/key')).data, (await newOwner.getAcl('/c/key')).acl], [1, acl])
   })
 
   it('makes a read-only key read-only again, if an open key has taken its name', async () => {
@@ -149,7 +149,7 @@ describe('a copy of a configuration value', () => {
   })
 
   it('keeps nobody from publishing, rolling back and purging a public key', async () => {
-    const flag = await (await sessionOf('stranger')).cache('/c')
+    const flag = await (await sessionOf('guest')).cache('/c')
     await coord.create('/c/key', 1, { acl: ownerOnly })
     const tree = await coord.treeCache('/c')
     await tree.publish({ key: 2 })
@@ -163,7 +163,7 @@ describe('a copy of a configuration value', () => {
     await flag.rollback(1)
     for (let value = 0; value < 20; value += 1) await flag.set(value)
     assert.equal((await coord.exists('/c/.history'))?.numChildren, 20)
-    assert.equal((await (await sessionOf('stranger')).cache('/c')).value, 19)
+    assert.equal((await (await sessionOf('guest')).cache('/c')).value, 19)
   })
 
   for (const shared of [[], [entry('ops', 'cdrwa')]])
@@ -191,6 +191,13 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual(await aclAt('/c/.rollout'), aclOf('10.0.0.0/16'))
   })
 
+  it('does not stop a reader that was admitted during a rollout', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    await (await coord.treeCache('/c')).rollOut({ key: 2 }, { percent: 0 })
+    await coord.setAcl('/c/key', team)
+    assert.equal((await (await sessionOf('deploy')).treeCache('/c')).get('key'), 1)
+  })
+
   it('does not stop a reader that may not read it', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await (await coord.treeCache('/c')).rollOut({ key: 2 }, { percent: 0 })
@@ -208,7 +215,7 @@ describe('a copy of a configuration value', () => {
       const tree = await (await sessionOf('deploy')).treeCache('/c')
       await (ending === 'rollOut' ? tree.rollOut({ key: 3 }, everyone) : tree.rollback(0))
       assert.equal((await coord.treeCache('/c')).get('key'), ending === 'rollOut' ? 3 : 1)
-      assert.deepEqual(await readableBy('stranger'), ending === 'rollOut' ? [] : ['/c/.history/r-0000000000'])
+      assert.deepEqual(await readableBy('guest'), ending === 'rollOut' ? [] : ['/c/.history/r-0000000000'])
     })
 
   for (const remedy of ['setAcl', 'an operator'])
@@ -218,14 +225,14 @@ describe('a copy of a configuration value', () => {
       await former.publish({ key: 2 })
       await former.close()
       await coord.setAcl('/c/.history/r-0000000000', ownerOnly)
-      const acl = [entry('heir', 'cdrwa')]
+      const acl = [entry('newOwner', 'cdrwa')]
       await coord.setAcl('/c/key', acl)
-      const heir = await sessionOf('heir')
-      const tree = await heir.treeCache('/c')
+      const newOwner = await sessionOf('newOwner')
+      const tree = await newOwner.treeCache('/c')
       await assert.rejects(tree.rollback(0), { code: 'COORD_NO_AUTH', message: /change that ACL too, or .* operator/ })
       if (remedy === 'setAcl') await coord.setAcl('/c/.history/r-0000000000', acl)
       await (remedy === 'setAcl' ? tree.rollback(0) : operator.workAction('/c', 'rollBack', { id: '0' }))
-      assert.deepEqual([(await heir.getData('/c/key')).data, (await heir.getAcl('/c/key')).acl], [1, acl])
+      assert.deepEqual([(await newOwner.getData('/c/key')).data, (await newOwner.getAcl('/c/key')).acl], [1, acl])
     })
 
   it('can be replaced and widened if it rolls out the removal of a read-only key', async () => {
@@ -242,7 +249,7 @@ describe('a copy of a configuration value', () => {
     ['deploy', entry('deploy', 'rw')],
   ] as const)
     it(`does not admit another password of the owner's name when ${publisher} publishes`, async () => {
-      const namesake = await sessionOf('stranger')
+      const namesake = await sessionOf('guest')
       await namesake.addAuth('digest', 'owner:other')
       await coord.create('/c/a', 1, { acl: team })
       await namesake.create('/c/b', 1, { acl: [entry('owner', 'cdrwa', 'other'), access] })
@@ -279,7 +286,7 @@ describe('a copy of a configuration value', () => {
       const note = (warning: Error & { code?: string }): number => codes.push(warning.code)
       process.on('warning', note)
       for (const key of [2, 3]) await tree.publish({ key })
-      const { length } = await readableBy('stranger').finally(() => process.off('warning', note))
+      const { length } = await readableBy('guest').finally(() => process.off('warning', note))
       assert.deepEqual([length, codes.filter((code) => code === 'COORD_WARN_OPEN_COPY').length], [2 * excess, excess])
     })
 
@@ -291,7 +298,7 @@ describe('a copy of a configuration value', () => {
       { scheme: 'digest', id: 'owner:x', permissions: 'r' },
       sourceEntry('/c/key'),
     ]
-    for (const user of ['deploy', 'stranger']) {
+    for (const user of ['deploy', 'guest']) {
       const session = await sessionOf(user)
       await session.create(`/${user}`, 1, { acl })
       assert.equal((await session.getAcl(`/${user}`)).acl.at(-1)?.id, 'owner:x')
