@@ -1,5 +1,6 @@
 /** Test cases for configuration caches, shared by all stages. */
 import assert from 'node:assert/strict'
+import { digestId } from '../../../../lib/index.ts'
 import { rejectsWith } from '../../../integration/sockets/fixture.ts'
 import type { OpenStage } from '../stage.ts'
 import { untilReconnected } from './conditions.ts'
@@ -25,6 +26,31 @@ export function configurationCases(open: OpenStage): void {
       await stage.within(10, () => assert.deepEqual(changes.at(-1), [6, 100]))
       assert.equal(rate.value, 100)
     })
+
+    for (const key of ['short', 'long'.repeat(250)])
+      it(`lets a newly admitted publisher cancel a rollout of ${key.length}-letter keys, with one of them`, async () => {
+        await using stage = await open({ size: 3, seed: 1, valueEncoding: 'json' })
+        const [a, b] = stage.clients
+        const aclOf = (user: string) => [{ scheme: 'digest', id: digestId(user, 'pw'), permissions: 'cdrwa' }]
+        const keys = [0, 1, 2, 3, 4].map((index) => key + index)
+        const program = async () => {
+          await Promise.all([a.addAuth('digest', 'a:pw'), b.addAuth('digest', 'b:pw')])
+          await a.create('/c')
+          for (const name of keys) await a.create(`/c/${name}`, 1, { acl: aclOf('a') })
+          await using first = await a.treeCache('/c')
+          await first.rollOut(Object.fromEntries(keys.map((name) => [name, 2])), { percent: 100 })
+          for (const name of keys) await a.setAcl(`/c/${name}`, [...aclOf('a'), ...aclOf('b')])
+          await b.sync()
+          await using second = await b.treeCache('/c')
+          const isRollingOut = async () => (await b.getChildren('/c')).children.includes('.rollout')
+          await second.publish({ other: 1 })
+          assert.equal(await isRollingOut(), true)
+          await second.publish({ [`${key}0`]: 3 })
+          assert.equal(await isRollingOut(), false)
+          assert.equal((await b.exists('/c/.history'))?.dataLength, 0)
+        }
+        await stage.until(program())
+      })
 
     it('keeps the last valid value when a new value fails to parse or decode', async () => {
       await using stage = await open({ size: 1, valueEncoding: 'json' })

@@ -191,6 +191,15 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual(await aclAt('/c/.rollout'), aclOf('10.0.0.0/16'))
   })
 
+  for (const isIncluded of [true, false])
+    it(`is ${isIncluded ? 'cancelled' : 'kept'} by a guest that sets a public key ${isIncluded ? 'in' : 'beside'} it`, async () => {
+      await coord.create('/c/key', 1, { acl: ownerOnly })
+      const tree = await coord.treeCache('/c')
+      await tree.rollOut({ key: 2, ...(isIncluded && { '': 2 }) }, everyone)
+      await (await (await sessionOf('guest')).cache('/c')).set(3)
+      assert.deepEqual([tree.get(''), tree.get('key')], [3, isIncluded ? 1 : 2])
+    })
+
   it('does not stop a reader that was admitted during a rollout', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await (await coord.treeCache('/c')).rollOut({ key: 2 }, { percent: 0 })
