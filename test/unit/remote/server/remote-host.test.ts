@@ -61,6 +61,19 @@ describe('RemoteHost @slow', () => {
     host.close()
   })
 
+  it("counts the check of a denied rollout's keys against the limit of a multiRead", async () => {
+    await using coord = await joinEnsemble()
+    const host = new RemoteHost(coord.hosting, { ...defaultServedLimits, unreadBytesMax: 100_000 })
+    const client = connectorOf(host, coord.hosting)(60_000)
+    const acl = [{ scheme: 'world', id: 'anyone', permissions: 'w' }]
+    for (const path of ['/plain', '/.rollout']) await coord.create(path, undefined, { acl })
+    const read = (path: string, count: number) => client.multiRead(Array(count).fill({ type: 'exists', path }))
+    assert.deepEqual([(await read('/plain', 2)).length, (await read('/.rollout', 1)).length], [2, 1])
+    await assert.rejects(read('/.rollout', 2), { code: 'COORD_TOO_LARGE' })
+    await client.close()
+    host.close()
+  })
+
   it('sends a backlog of replies with flow control, without dropping the connection', async () => {
     await using coord = await joinEnsemble()
     const limits = { windowBytes: 300_000, unreadBytesMax: 400_000, heldBytesMax: 1_000_000 }
