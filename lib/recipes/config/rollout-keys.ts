@@ -3,33 +3,34 @@
  * the data of `.history` lists the rollout's keys. It lists hashes, because `.history` may be more open than their names.
  */
 import type { RecipeSession } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
 import { stableHash } from '../../base/stable-hash.ts'
-import { areSame } from '../../core/tree/acl.ts'
+import { type Acl, areSame } from '../../core/tree/acl.ts'
 import { keysIn } from '../../core/tree/copied-keys.ts'
 import { featureLevels } from '../../core/zab/features.ts'
 import { fromJson, toJson } from '../common/json.ts'
-import { isPublic, type ValueAcl } from './value-acls.ts'
+import { isPublic, readAcl, type ValueAcl } from './value-acls.ts'
 
-/**
- * Returns the data of `.history` for a rollout with this data, given the ACLs of its existing keys. There is none if
- * the publishers of its keys can read the rollout, now and after `setAcl` on the keys.
- */
-export function keyHashes(
+/** Returns the data of `.history` for a rollout. `byKey` has the ACLs of its existing keys. */
+export async function keyHashes(
   session: RecipeSession,
-  rollOut: Uint8Array,
-  keys: readonly string[],
-  acls: readonly ValueAcl[],
-): Uint8Array | undefined {
-  if (acls.every(({ acl }) => isPublic(acl))) return undefined
-  const followsKeys = (session.level ?? 0) >= featureLevels['0.9.0'] && keysIn(rollOut).length > 0
-  // A tree cache needs access to all keys, but a cache of the root does not.
-  const excludesRootCache = keys.includes('') && acls.some(({ acl }) => !areSame(acl, acls[0]?.acl))
-  return followsKeys && !excludesRootCache ? undefined : toJson(keys.map(stableHash))
+  root: string,
+  rollOut: { readonly data: Uint8Array; readonly acl: Acl; readonly keys: readonly string[] },
+  byKey: ReadonlyMap<string, ValueAcl>,
+  signal: AbortSignal | undefined,
+): Promise<Uint8Array | undefined> {
+  if (rollOut.acl === undefined || isPublic(rollOut.acl)) return undefined
+  // Every publisher reads the root, so it also reads a rollout of keys that have the root's ACL.
+  if ((session.level ?? 0) >= featureLevels['0.9.0'] && keysIn(rollOut.data).length > 0) {
+    const ofRoot = await readAcl(session, root, signal).catch(ignoring('COORD_NO_AUTH'))
+    if ([...byKey.values()].every(({ acl }) => areSame(acl, ofRoot?.acl))) return undefined
+  }
+  return toJson(rollOut.keys.map(stableHash))
 }
 
-/** Whether the data of `.history` lists any of the keys. */
-export function listsAny(history: Uint8Array | undefined, keys: Iterable<string>): boolean {
+/** Whether the rollout may have any of the keys. Without a list it may, because it must not hide a published value. */
+export function mayHaveAny(history: Uint8Array | undefined, keys: Iterable<string>): boolean {
   const listed = fromJson(history)
-  const hashes = new Set<unknown>(Array.isArray(listed) ? listed : [])
-  return [...keys].some((key) => hashes.has(stableHash(key)))
+  const hashes = Array.isArray(listed) ? new Set<unknown>(listed) : undefined
+  return [...keys].some((key) => hashes?.has(stableHash(key)) ?? true)
 }

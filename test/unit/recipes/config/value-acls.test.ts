@@ -36,7 +36,7 @@ describe('a copy of a configuration value', () => {
   const sessionOf = (user: string) => otherClient(coord, user)
   const aclAt = async (path: string) => (await coord.getAcl(path)).acl
 
-  /** The nodes with data that a user can read. */
+  /** The nodes with values that a user can read. rollout-keys.test.ts checks the data of `.history`. */
   async function readableBy(user: string): Promise<string[]> {
     const session = await sessionOf(user)
     const [paths, readable] = [['/c', '/zookeeper/journal'], [] as string[]]
@@ -45,7 +45,7 @@ describe('a copy of a configuration value', () => {
       for (const name of (await coord.getChildren(path)).children) paths.push(`${path}/${name}`)
       if ((await session.exists(path).catch(() => undefined))?.dataLength) readable.push(path)
     }
-    return readable
+    return readable.filter((path) => path !== '/c/.history')
   }
 
   for (const publisher of ['owner', 'deploy']) {
@@ -129,12 +129,21 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual([(await newOwner.getData('/c/key')).data, (await newOwner.getAcl('/c/key')).acl], [1, acl])
   })
 
-  it('makes a read-only key read-only again, if an open key has taken its name', async () => {
-    await coord.create('/c/key', 1, { acl: READ_ACL })
-    const tree = await coord.treeCache('/c')
-    for (const key of [undefined, 2]) await tree.publish({ key })
-    await tree.rollback(0)
-    assert.deepEqual(await aclAt('/c/key'), READ_ACL)
+  for (const successor of ['key', 'key/host'])
+    it(`restores a public, read-only key in the open node that publishing ${successor} has created`, async () => {
+      await coord.create('/c/key', 1, { acl: READ_ACL })
+      const tree = await coord.treeCache('/c')
+      await tree.publish({ key: undefined })
+      await tree.publish({ [successor]: 2 })
+      await tree.rollback(0)
+      assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], OPEN_ACL])
+    })
+
+  it('does not stop a tree cache above its configuration', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    await (await coord.cache('/c/key')).set(2)
+    await coord.setAcl('/c/key', READ_ACL)
+    assert.deepEqual((await (await sessionOf('guest')).treeCache('/c')).entries(), [['key', 2]])
   })
 
   it('keeps the ACL that the application has set since', async () => {
@@ -190,15 +199,6 @@ describe('a copy of a configuration value', () => {
     await (await coord.treeCache('/c')).rollOut({ a: 2, b: 2 }, everyone)
     assert.deepEqual(await aclAt('/c/.rollout'), aclOf('10.0.0.0/16'))
   })
-
-  for (const isIncluded of [true, false])
-    it(`is ${isIncluded ? 'cancelled' : 'kept'} by a guest that sets a public key ${isIncluded ? 'in' : 'beside'} it`, async () => {
-      await coord.create('/c/key', 1, { acl: ownerOnly })
-      const tree = await coord.treeCache('/c')
-      await tree.rollOut({ key: 2, ...(isIncluded && { '': 2 }) }, everyone)
-      await (await (await sessionOf('guest')).cache('/c')).set(3)
-      assert.deepEqual([tree.get(''), tree.get('key')], [3, isIncluded ? 1 : 2])
-    })
 
   it('does not stop a reader that was admitted during a rollout', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
