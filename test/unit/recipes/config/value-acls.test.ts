@@ -139,6 +139,26 @@ describe('a copy of a configuration value', () => {
       assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], OPEN_ACL])
     })
 
+  it('undoes the split of a secret into subkeys, unless a subkey stays', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    const tree = await coord.treeCache('/c')
+    await tree.publish({ key: undefined })
+    await tree.publish({ 'key/host': 2 })
+    await coord.create('/c/key/stays')
+    assert.equal(await codeOf(tree.rollback(0)), 'COORD_INVALID_ACL')
+    await coord.delete('/c/key/stays')
+    await tree.rollback(0)
+    assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], ownerOnly])
+  })
+
+  it('restores a secret and its subkey, if an open key has taken its name', async () => {
+    for (const path of ['/c/key', '/c/key/host']) await coord.create(path, 1, { acl: ownerOnly })
+    const tree = await coord.treeCache('/c')
+    for (const values of [{ 'key/host': undefined }, { key: undefined }, { key: 2 }]) await tree.publish(values)
+    await tree.rollback(0)
+    assert.deepEqual([tree.get('key'), tree.get('key/host'), await aclAt('/c/key')], [1, 1, ownerOnly])
+  })
+
   it('does not stop a tree cache above its configuration', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await (await coord.cache('/c/key')).set(2)
