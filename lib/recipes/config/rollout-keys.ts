@@ -25,12 +25,17 @@ export async function keyHashes(
     const ofRoot = await readAcl(session, root, signal).catch(ignoring('COORD_NO_AUTH'))
     if ([...byKey.values()].every(({ acl }) => areSame(acl, ofRoot?.acl))) return undefined
   }
-  return toJson(rollOut.keys.map(stableHash))
+  return toJson({ rollOutKeys: rollOut.keys.map(stableHash) })
+}
+
+/** Returns the hashes in the data of `.history`, if it has any. */
+export function hashesIn(history: Uint8Array | undefined): ReadonlySet<unknown> | undefined {
+  const { rollOutKeys } = Object(fromJson(history)) as { readonly rollOutKeys?: unknown }
+  return Array.isArray(rollOutKeys) ? new Set(rollOutKeys) : undefined
 }
 
 /** Whether the rollout may have any of the keys. Without a list it may, because it must not hide a published value. */
 export function mayHaveAny(history: Uint8Array | undefined, keys: Iterable<string>): boolean {
-  const listed = fromJson(history)
-  const hashes = Array.isArray(listed) ? new Set<unknown>(listed) : undefined
+  const hashes = hashesIn(history)
   return [...keys].some((key) => hashes?.has(stableHash(key)) ?? true)
 }

@@ -27,6 +27,17 @@ export function configurationCases(open: OpenStage): void {
       assert.equal(rate.value, 100)
     })
 
+    it('splits a key into subkeys in one publish, and in one rollback', async () => {
+      await using stage = await open({ size: 1, valueEncoding: 'json' })
+      await using tree = await stage.clients[0].treeCache('/c')
+      await tree.publish({ db: 'url' })
+      const split = await tree.publish({ db: undefined, 'db/host': 'h' })
+      await stage.within(10, () => assert.deepEqual(tree.entries(), [['db/host', 'h']]))
+      await tree.publish({ 'db/host': undefined, db: 'url' })
+      await tree.rollback(split)
+      await stage.within(10, () => assert.deepEqual(tree.entries(), [['db/host', 'h']]))
+    })
+
     for (const key of ['short', 'long'.repeat(250)])
       it(`lets a newly admitted publisher cancel a rollout of ${key.length}-letter keys, with one of them`, async () => {
         await using stage = await open({ size: 3, seed: 1, valueEncoding: 'json' })

@@ -47,10 +47,20 @@ describe('a rollout that a publisher may not read', () => {
 
   it('reveals only hashes of its keys, until the first publish after its end', async () => {
     await tree.rollOut({ secret: 2 }, everyone)
-    assert.deepEqual(await hashes(), [stableHash('secret')])
+    assert.deepEqual(await hashes(), { rollOutKeys: [stableHash('secret')] })
     await tree.cancelRollOut()
     await tree.publish({ flag: 1 })
     assert.equal(await hashes(), undefined)
+  })
+
+  it('adds no key to a tree cache above its configuration', async () => {
+    await coord.create('/c/inner')
+    await coord.create('/c/inner/secret', 1, { acl: aclOf('owner') })
+    const inner = await coord.treeCache('/c/inner')
+    await inner.rollOut({ secret: 2 }, everyone)
+    await inner.cancelRollOut()
+    await tree.publish({ 'user/.history': [1] })
+    assert.deepEqual(tree.keys(), ['inner/secret', 'secret', 'user/.history'])
   })
 
   it("reveals nothing if its keys have the root's ACL, and is then cancelled in doubt", async () => {

@@ -159,6 +159,16 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual([tree.get('key'), tree.get('key/host'), await aclAt('/c/key')], [1, 1, ownerOnly])
   })
 
+  for (const acl of [OPEN_ACL, [...READ_ACL, ...ownerOnly]])
+    it(`restores the ${acl === OPEN_ACL ? 'open' : 'readable'} parent of a secret with its own ACL`, async () => {
+      await coord.create('/c/db', undefined, { acl })
+      await coord.create('/c/db/key', 1, { acl: ownerOnly })
+      const tree = await coord.treeCache('/c')
+      for (const key of ['db/key', 'db']) await tree.publish({ [key]: undefined })
+      await tree.rollback(0)
+      assert.deepEqual([await aclAt('/c/db'), await aclAt('/c/db/key')], [acl, ownerOnly])
+    })
+
   it('does not stop a tree cache above its configuration', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     await (await coord.cache('/c/key')).set(2)
