@@ -1,6 +1,6 @@
 /**
  * Lets the readers of a configuration's keys read its revisions and its rollout. An ACL cannot say that: it does not
- * follow `setAcl` on a key, and cannot require one identity per key. So the copy's JSON ends with a list of its keys.
+ * follow `setAcl` on a key, and cannot require one identity per key. So the copy's JSON has a list of its keys.
  *
  * The list grants only reads, which the session's member checks, so it does not affect the replicated state.
  */
@@ -8,7 +8,6 @@ import { valueOfText } from '../../base/bytes.ts'
 import { aclLimits, type Identity, isPermitted, openAcl } from './acl.ts'
 import type { DataTree } from './data-tree.ts'
 import { nameOf, parentOf } from './path.ts'
-import type { WatchEvent } from './watch-table.ts'
 
 export const historyName = '.history'
 export const rollOutName = '.rollout'
@@ -22,19 +21,25 @@ export interface CopiedKey {
   readonly mayBePublic: boolean
 }
 
-/** The list is the name of a property without a value, which earlier releases ignore. */
-const [listStart, listEnd] = [',".keys=', '":null}']
+const listStart = '.keys='
 
-/** Bounds the work of a denied read. A longer list is left out, and then only the copy's ACL applies. */
+/** Bounds the work of a denied read. A longer list is left empty, and then grants nothing. */
 export const keyListBytesMax = 4096
 
-/** Appends the list to the JSON of an object. */
-export function withKeys(json: Uint8Array, keys: readonly CopiedKey[]): Uint8Array {
+/** Encodes the list. A rollout has it at the end of its salt, which earlier releases keep when they widen it. */
+export function keyList(keys: readonly CopiedKey[] | undefined): string {
+  if (keys === undefined) return ''
   const items = keys.map(
     ({ key, czxid = '', mayBePublic }) => `${czxid}:${Number(mayBePublic)}:${encodeURIComponent(key)}`,
   )
-  const list = valueOfText(listStart + items.join() + listEnd)
-  if (keys.length === 0 || list.length > keyListBytesMax) return json
+  const list = listStart + items.join()
+  return list.length > keyListBytesMax ? listStart : list
+}
+
+/** Appends the list to a revision, as the name of a property without a value, which earlier releases ignore. */
+export function withKeys(json: Uint8Array, keys: readonly CopiedKey[] | undefined): Uint8Array {
+  if (keys === undefined) return json
+  const list = valueOfText(`,"${keyList(keys)}":null}`)
   const data = new Uint8Array(json.length - 1 + list.length)
   data.set(json)
   data.set(list, json.length - 1)
@@ -42,15 +47,22 @@ export function withKeys(json: Uint8Array, keys: readonly CopiedKey[]): Uint8Arr
 }
 
 const decoder = new TextDecoder()
-const tailOf = (data: Uint8Array | undefined, length: number): string => decoder.decode(data?.subarray(-length))
+/** How far from either end of a copy its list may be. Earlier releases write the audience before the salt. */
+const searchedBytes = 4 * keyListBytesMax
+
+/** Returns the encoded items of a copy's list, if it has one. */
+export function listIn(data: Uint8Array | undefined): string | undefined {
+  const [, list] =
+    /[{,]"salt":"\w*\.keys=([^"]*)"/.exec(decoder.decode(data?.subarray(0, searchedBytes))) ??
+    /,"\.keys=([^"]*)":null}$/.exec(decoder.decode(data?.subarray(-searchedBytes))) ??
+    []
+  return list !== undefined && list.length <= keyListBytesMax ? list : undefined
+}
 
 /** Returns no keys if the list is missing or invalid. */
 export function keysIn(data: Uint8Array | undefined): readonly CopiedKey[] {
-  const tail = tailOf(data, keyListBytesMax)
-  const start = tail.lastIndexOf(listStart)
-  if (start === -1 || !tail.endsWith(listEnd)) return []
   const keys: CopiedKey[] = []
-  for (const item of tail.slice(start + listStart.length, -listEnd.length).split(',')) {
+  for (const item of listIn(data)?.split(',') ?? []) {
     const [, czxid, flag, name = ''] = /^(\d+)?:([01]):([^"]*)$/.exec(item) ?? []
     if (flag === undefined) return []
     try {
@@ -69,29 +81,41 @@ export function configurationOf(path: string): string | undefined {
   return nameOf(parent) === historyName ? parentOf(parent) : undefined
 }
 
-/** Whether the identities may read every key that the copy at `path` lists. `setAcl` on the copy turns this off. */
-export function mayReadKeysOf(tree: DataTree, path: string, identities: readonly Identity[]): boolean {
-  const [configuration, copy] = [configurationOf(path), tree.find(path)]
-  if (configuration === undefined || copy?.aversion !== 0 || copy.numChildren > 0) return false
-  const [root, keys] = [tree.find(configuration), keysIn(copy.data)]
+export interface KeyAccess {
+  readonly key: string
+  /** Whether the key's node exists and may be read. */
+  readonly isVisible: boolean
+  /** Whether its value in the copy may be read. */
+  readonly isGranted: boolean
+}
+
+/** Checks each listed key. Returns no keys if their ACLs have too many entries. */
+export function accessToKeys(
+  tree: DataTree,
+  configuration: string,
+  keys: readonly CopiedKey[],
+  identities: readonly Identity[],
+): readonly KeyAccess[] {
+  const root = tree.find(configuration)
+  const found: KeyAccess[] = []
   let entriesLeft: number = aclLimits.entries
   for (const { key, czxid, mayBePublic } of keys) {
     let node = root
     for (const name of key === '' ? [] : key.split('/')) node = node && tree.childOf(node, name)
     const acl = node?.acl ?? openAcl
     entriesLeft -= acl.length
-    if ((czxid !== undefined && `${node?.czxid}` !== czxid) || entriesLeft < 0) return false
-    if (!isPermitted(mayBePublic ? acl : acl.filter(({ scheme }) => scheme !== 'world'), 'r', identities)) return false
+    if (entriesLeft < 0) return []
+    const granting = mayBePublic ? acl : acl.filter(({ scheme }) => scheme !== 'world')
+    const isGranted = (czxid === undefined || `${node?.czxid}` === czxid) && isPermitted(granting, 'r', identities)
+    found.push({ key, isGranted, isVisible: node !== undefined && isPermitted(acl, 'r', identities) })
   }
-  return keys.length > 0
+  return found
 }
 
-/**
- * Whether a rollout's watch event goes to these identities because they may list its parent. Checking the keys instead
- * would be too slow for each event, and would hide the end of a rollout from the readers of its former keys.
- */
-export function mayWatchRollOut(tree: DataTree, { type, path }: WatchEvent, identities: readonly Identity[]): boolean {
-  const parent = nameOf(path) === rollOutName ? tree.find(parentOf(path)) : undefined
-  if (parent === undefined || !isPermitted(parent.acl, 'r', identities)) return false
-  return type === 'deleted' || tailOf(tree.childOf(parent, rollOutName)?.data, listEnd.length) === listEnd
+/** Whether the identities may read every key that the copy at `path` lists. `setAcl` on the copy turns this off. */
+export function mayReadKeysOf(tree: DataTree, path: string, identities: readonly Identity[]): boolean {
+  const [configuration, copy] = [configurationOf(path), tree.find(path)]
+  if (configuration === undefined || copy?.aversion !== 0 || copy.numChildren > 0) return false
+  const keys = accessToKeys(tree, configuration, keysIn(copy.data), identities)
+  return keys.length > 0 && keys.every(({ isGranted }) => isGranted)
 }

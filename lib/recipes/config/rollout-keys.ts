@@ -1,12 +1,13 @@
 /**
- * Publishing a key cancels a rollout of that key, even if the publisher may not read the rollout. For such a publisher,
- * the data of `.history` lists the rollout's keys. It lists hashes, because `.history` may be more open than their names.
+ * Publishing a key cancels a rollout of that key, even if the publisher may not read the rollout. Where it cannot
+ * get a redacted one either, as on ZooKeeper, the data of `.history` lists the rollout's keys. It lists hashes, because
+ * `.history` may be more open than their names.
  */
 import type { RecipeSession } from '../../api/recipe-context.ts'
 import { ignoring } from '../../base/errors.ts'
 import { stableHash } from '../../base/stable-hash.ts'
 import { type Acl, areSame } from '../../core/tree/acl.ts'
-import { keysIn } from '../../core/tree/copied-keys.ts'
+import { listIn } from '../../core/tree/copied-keys.ts'
 import { featureLevels } from '../../core/zab/features.ts'
 import { fromJson, toJson } from '../common/json.ts'
 import { isPublic, readAcl, type ValueAcl } from './value-acls.ts'
@@ -20,8 +21,8 @@ export async function keyHashes(
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array | undefined> {
   if (rollOut.acl === undefined || isPublic(rollOut.acl)) return undefined
-  // Every publisher reads the root, so it also reads a rollout of keys that have the root's ACL.
-  if ((session.level ?? 0) >= featureLevels['0.9.0'] && keysIn(rollOut.data).length > 0) {
+  // Reveal nothing of a configuration that is protected as a whole. Its publishers get at least a redacted rollout.
+  if ((session.level ?? 0) >= featureLevels['0.9.0'] && listIn(rollOut.data) !== undefined) {
     const ofRoot = await readAcl(session, root, signal).catch(ignoring('COORD_NO_AUTH'))
     if ([...byKey.values()].every(({ acl }) => areSame(acl, ofRoot?.acl))) return undefined
   }

@@ -18,7 +18,38 @@ const actions: Record<string, (tree: TreeCache<unknown>) => Promise<unknown>> = 
 /** The team's user names for the keys `a` and `b`. */
 const teams = { 'one identity': ['ann', 'ann'], 'one identity per key': ['ann', 'bob'] } as const
 
+/** A team uses the root's value, and may not read the key below it. */
+function* rootScenarios(): Iterable<Scenario> {
+  for (const admitted of ['at the start', 'during the rollout'])
+    for (const candidates of [{ a: 3 }, { '': 3, a: 3 }])
+      yield {
+        name: `only the root | admitted ${admitted} | rollout ${'' in candidates ? 'with' : 'without'} the root`,
+        async run(api, { seed }) {
+          await using deployment = await deploy(api, seed, 'embedded')
+          const [owner, team] = [deployment.coord, deployment.peer] as [Client<unknown>, Client<unknown>]
+          const program = async () => {
+            await owner.addAuth('digest', 'owner:pw')
+            await owner.create('/c', 1, { acl: admitted === 'at the start' ? api.OPEN_ACL : api.CREATOR_ALL_ACL })
+            await owner.create('/c/a', 1, { acl: api.CREATOR_ALL_ACL })
+            const tree = await owner.treeCache('/c')
+            await tree.publish({ a: 2 })
+            await tree.rollOut(candidates, everyone)
+            await owner.setAcl('/c', api.OPEN_ACL)
+            await team.sync()
+            const cache = await team.cache('/c')
+            const before = String(cache.value)
+            const result = await resultOf(() => cache.set(4))
+            await deployment.ensemble.sleep(500)
+            const revisions = (await cache.revisions()).map(({ keys }) => keys).join()
+            return { before, result, after: String(cache.value), owner: tree.entries().join(), revisions }
+          }
+          return { results: await deployment.ensemble.until(program()) }
+        },
+      }
+}
+
 export function* scenarios(): Iterable<Scenario> {
+  yield* rootScenarios()
   for (const [teamName, users] of Object.entries(teams))
     for (const admitted of ['at the start', 'during the rollout'])
       for (const [actionName, action] of Object.entries(actions))

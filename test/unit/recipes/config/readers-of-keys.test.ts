@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { aclLimits } from '../../../../lib/core/tree/acl.ts'
-import { keyListBytesMax, keysIn, withKeys } from '../../../../lib/core/tree/copied-keys.ts'
+import { keyList, keyListBytesMax, keysIn, listIn, withKeys } from '../../../../lib/core/tree/copied-keys.ts'
 import { type Coord, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { otherClient } from '../../../support/other-client.ts'
@@ -158,10 +158,11 @@ describe("a copy's list of keys", () => {
     }
   })
 
-  it('is left out above its limit', () => {
-    const longest = 'k'.repeat(keyListBytesMax - (withKeys(json, listOf('')).length - json.length + 1))
+  it('is left empty above its limit', () => {
+    const longest = 'k'.repeat(keyListBytesMax - keyList(listOf('')).length)
     assert.deepEqual(keysIn(withKeys(json, listOf(longest))), listOf(longest))
-    assert.deepEqual(withKeys(json, listOf(`${longest}k`)), json)
+    const data = withKeys(json, listOf(`${longest}k`))
+    assert.deepEqual([listIn(data), keysIn(data)], ['', []])
   })
 
   it('is ignored as a whole if an item is invalid', () => {

@@ -139,16 +139,65 @@ describe('a copy of a configuration value', () => {
       assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], OPEN_ACL])
     })
 
-  it('undoes the split of a secret into subkeys, unless a subkey stays', async () => {
+  it("undoes the split of a secret into subkeys, unless a subkey stays below another owner's node", async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
     const tree = await coord.treeCache('/c')
     await tree.publish({ key: undefined })
     await tree.publish({ 'key/host': 2 })
     await coord.create('/c/key/stays')
+    await coord.setAcl('/c/key', [...ownerOnly, entry('newOwner', 'cdrwa')])
     assert.equal(await codeOf(tree.rollback(0)), 'COORD_INVALID_ACL')
     await coord.delete('/c/key/stays')
     await tree.rollback(0)
     assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], ownerOnly])
+  })
+
+  it('restricts an open node that keeps children before it restores a secret there', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    const tree = await coord.treeCache('/c')
+    await tree.publish({ key: undefined })
+    await tree.publish({ 'key/a/b': 2 })
+    await tree.rollback(0)
+    assert.deepEqual([tree.entries(), await aclAt('/c/key')], [[['key', 1]], ownerOnly])
+  })
+
+  for (const permissions of ['cdrwa', 'drwa'])
+    for (const isRecreated of [false, true])
+      it(`restores a ${isRecreated ? 'recreated' : 'removed'} secret with ${permissions}, and its secret subkey`, async () => {
+        for (const path of ['/c/db', '/c/db/pw']) await coord.create(path, 1, { acl: ownerOnly })
+        await coord.setAcl('/c/db', [entry('owner', permissions)])
+        const tree = await coord.treeCache('/c')
+        for (const key of ['db/pw', 'db']) await tree.publish({ [key]: undefined })
+        if (isRecreated) await tree.publish({ db: 2, 'db/pw': 2 })
+        await tree.rollback(0)
+        assert.deepEqual([tree.get('db'), tree.get('db/pw')], [1, 1])
+        assert.deepEqual([await aclAt('/c/db'), await aclAt('/c/db/pw')], [ownerOnly, ownerOnly])
+      })
+
+  it('leaves a node open if its former ACL would make the rollback fail', async () => {
+    await coord.create('/c/key', 1, { acl: [entry('owner', 'rwa')] })
+    const tree = await coord.treeCache('/c')
+    await tree.publish({ key: undefined })
+    await tree.publish({ 'key/a/b': 2, 'key/host': 2 })
+    assert.deepEqual([await codeOf(tree.rollback(0)), await aclAt('/c/key')], ['COORD_INVALID_ACL', OPEN_ACL])
+  })
+
+  it('protects a secret that was deleted before its rollout completes', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    const tree = await coord.treeCache('/c')
+    await tree.rollOut({ flag: 1, key: 2 }, everyone)
+    await coord.delete('/c/key')
+    await tree.completeRollOut()
+    assert.deepEqual([tree.get('key'), await readableBy('guest')], [2, ['/c/flag']])
+  })
+
+  it('replaces an open rollout with a protected one without delete permission', async () => {
+    await coord.create('/c/key', 1, { acl: ownerOnly })
+    await coord.setAcl('/c', [entry('owner', 'crw')])
+    const tree = await coord.treeCache('/c')
+    await tree.rollOut({ flag: 1 }, everyone)
+    await tree.rollOut({ key: 2 }, everyone)
+    assert.deepEqual([tree.entries(), await readableBy('guest')], [[['key', 2]], []])
   })
 
   it('restores a secret and its subkey, if an open key has taken its name', async () => {
@@ -196,7 +245,7 @@ describe('a copy of a configuration value', () => {
     await flag.set(1)
     assert.deepEqual(
       (await flag.revisions()).map(({ number }) => number),
-      [2],
+      [1, 2],
     )
     assert.equal(await codeOf(flag.rollback(0)), 'COORD_NO_AUTH')
     await flag.rollback(1)
