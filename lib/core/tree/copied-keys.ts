@@ -17,8 +17,8 @@ export interface CopiedKey {
   readonly key: string
   /** The czxid of the key's node: a namesake grants nothing. Undefined if the key was open or missing. */
   readonly czxid: string | undefined
-  /** Whether a `world` entry counts. It does not for a former secret, which must not become public with its key. */
-  readonly mayBePublic: boolean
+  /** If false, a `world` entry does not count for a revision: a former secret must not become public with its key. */
+  readonly wasPublic: boolean
 }
 
 const listStart = '.keys='
@@ -29,9 +29,7 @@ export const keyListBytesMax = 4096
 /** Encodes the list. A rollout has it at the end of its salt, which earlier releases keep when they widen it. */
 export function keyList(keys: readonly CopiedKey[] | undefined): string {
   if (keys === undefined) return ''
-  const items = keys.map(
-    ({ key, czxid = '', mayBePublic }) => `${czxid}:${Number(mayBePublic)}:${encodeURIComponent(key)}`,
-  )
+  const items = keys.map(({ key, czxid = '', wasPublic }) => `${czxid}:${Number(wasPublic)}:${encodeURIComponent(key)}`)
   const list = listStart + items.join()
   return list.length > keyListBytesMax ? listStart : list
 }
@@ -66,7 +64,7 @@ export function keysIn(data: Uint8Array | undefined): readonly CopiedKey[] {
     const [, czxid, flag, name = ''] = /^(\d+)?:([01]):([^"]*)$/.exec(item) ?? []
     if (flag === undefined) return []
     try {
-      keys.push({ key: decodeURIComponent(name), czxid, mayBePublic: flag === '1' })
+      keys.push({ key: decodeURIComponent(name), czxid, wasPublic: flag === '1' })
     } catch {
       return []
     }
@@ -89,23 +87,18 @@ export interface KeyAccess {
   readonly isGranted: boolean
 }
 
-/** Checks each listed key. Returns no keys if their ACLs have too many entries. */
-export function accessToKeys(
-  tree: DataTree,
-  configuration: string,
-  keys: readonly CopiedKey[],
-  identities: readonly Identity[],
-): readonly KeyAccess[] {
-  const root = tree.find(configuration)
+/** Checks each key that the copy at `path` lists. Returns no keys if their ACLs have too many entries. */
+export function accessToKeys(tree: DataTree, path: string, identities: readonly Identity[]): readonly KeyAccess[] {
+  const [root, isRollOut] = [tree.find(configurationOf(path) as string), nameOf(path) === rollOutName]
   const found: KeyAccess[] = []
   let entriesLeft: number = aclLimits.entries
-  for (const { key, czxid, mayBePublic } of keys) {
+  for (const { key, czxid, wasPublic } of keysIn(tree.find(path)?.data)) {
     let node = root
     for (const name of key === '' ? [] : key.split('/')) node = node && tree.childOf(node, name)
     const acl = node?.acl ?? openAcl
     entriesLeft -= acl.length
     if (entriesLeft < 0) return []
-    const granting = mayBePublic ? acl : acl.filter(({ scheme }) => scheme !== 'world')
+    const granting = wasPublic || isRollOut ? acl : acl.filter(({ scheme }) => scheme !== 'world')
     const isGranted = (czxid === undefined || `${node?.czxid}` === czxid) && isPermitted(granting, 'r', identities)
     found.push({ key, isGranted, isVisible: node !== undefined && isPermitted(acl, 'r', identities) })
   }
@@ -116,6 +109,6 @@ export function accessToKeys(
 export function mayReadKeysOf(tree: DataTree, path: string, identities: readonly Identity[]): boolean {
   const [configuration, copy] = [configurationOf(path), tree.find(path)]
   if (configuration === undefined || copy?.aversion !== 0 || copy.numChildren > 0) return false
-  const keys = accessToKeys(tree, configuration, keysIn(copy.data), identities)
+  const keys = accessToKeys(tree, path, identities)
   return keys.length > 0 && keys.every(({ isGranted }) => isGranted)
 }

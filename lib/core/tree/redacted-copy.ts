@@ -6,15 +6,7 @@
  * Any client can write these nodes, so they are scanned instead of parsed, which bounds the work.
  */
 import { type Identity, isPermitted } from './acl.ts'
-import {
-  accessToKeys,
-  configurationOf,
-  historyName,
-  type KeyAccess,
-  keysIn,
-  listIn,
-  rollOutName,
-} from './copied-keys.ts'
+import { accessToKeys, configurationOf, historyName, type KeyAccess, listIn, rollOutName } from './copied-keys.ts'
 import type { DataTree } from './data-tree.ts'
 import { nameOf, parentOf } from './path.ts'
 import type { WatchEvent } from './watch-table.ts'
@@ -55,10 +47,10 @@ function propertiesIn(text: string): (readonly [name: string, value: string])[] 
 
 const marked = (properties: readonly string[]): string => `{${[...properties, `"${redactionMark}":null`].join()}}`
 
-/** Keeps the keys' names, the author and the reason. */
-function redactedRevision(text: string): string {
+/** Keeps the keys' names and, with `keepsNote`, the author and the reason. */
+function redactedRevision(text: string, keepsNote: boolean): string {
   const names = (propertiesIn(text.slice(1)) ?? []).flatMap(([name]) => {
-    if (!name.startsWith('".note=')) return name.startsWith('".') ? [] : name
+    if (!keepsNote || !name.startsWith('".note=')) return name.startsWith('".') ? [] : name
     return name.includes(notedAcls) ? `${name.slice(0, name.indexOf(notedAcls))}%7D"` : name
   })
   return marked(names.map((name) => `${name}:null`))
@@ -92,8 +84,12 @@ export function redactedCopy(
   const copy = redactable(tree, path, identities)
   if (copy === undefined) return undefined
   const [text, encoder] = [new TextDecoder().decode(copy.data), new TextEncoder()]
-  if (nameOf(path) !== rollOutName) return encoder.encode(redactedRevision(text))
-  const keys = accessToKeys(tree, parentOf(path), keysIn(copy.data), identities)
+  if (nameOf(path) !== rollOutName) {
+    // An open history may be older than the recipe's ACL, and then does not tell whom that admits.
+    const keepsNote = listIn(copy.data) !== '' || tree.find(parentOf(path))?.acl !== undefined
+    return encoder.encode(redactedRevision(text, keepsNote))
+  }
+  const keys = accessToKeys(tree, path, identities)
   // A writer that is unaware of the redaction would store it when it widens the rollout, so it gets no valid one.
   if (!isRequested && isPermitted(copy.acl, 'w', identities)) {
     const isUnrelated = keys.length > 0 && !keys.some(({ isVisible, isGranted }) => isVisible || isGranted)

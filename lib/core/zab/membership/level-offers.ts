@@ -3,7 +3,7 @@
  * (membership.ts), and reports the members that hold it back.
  */
 import type { Configuration, MemberId, MemberRecord } from '../configuration.ts'
-import { initialFeatureLevel, offeredFeatureLevel, oldestCompatibleLevel } from '../features.ts'
+import { offeredFeatureLevel, oldestCompatibleLevel } from '../features.ts'
 import type { Leading } from '../roles.ts'
 import type { Zab } from '../zab.ts'
 
@@ -34,13 +34,6 @@ export function offerOf(zab: Zab, leading: Leading, id: MemberId): number {
 export function knownMembers({ learners }: Leading, { voters, observers }: Configuration): readonly MemberRecord[] {
   const all = [...voters, ...observers, ...Array.from(learners.values(), ({ member }) => member)]
   return [...new Map(all.map((member) => [member.id, member])).values()]
-}
-
-/** Whether the level is below this release's, although neither this member's options nor a connected member hold it. */
-export function isLevelRising(zab: Zab): boolean {
-  const { level, features } = zab
-  if (level >= features || initialFeatureLevel(zab) < features) return false
-  return [...zab.links.values()].every(({ presence }) => (presence?.features ?? features) >= features)
 }
 
 export function featureLevelStatusOf(zab: Zab): FeatureLevelStatus {

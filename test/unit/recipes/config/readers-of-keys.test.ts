@@ -148,7 +148,7 @@ describe('a reader of the keys of a configuration', () => {
 
 describe("a copy's list of keys", () => {
   const json = new TextEncoder().encode('{"a":null}')
-  const listOf = (key: string) => [{ key, czxid: '7', mayBePublic: false }]
+  const listOf = (key: string) => [{ key, czxid: '7', wasPublic: false }]
 
   it('keeps any name, and leaves the JSON valid', () => {
     for (const key of ['', 'a/b', 'é,"%:1:']) {

@@ -49,6 +49,12 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       await coord.close()
     })
 
+    /** The values of the root and the key. An open cache may not have seen another client's write yet. */
+    async function values(): Promise<unknown[]> {
+      await using fresh = await coord.treeCache('/c')
+      return [fresh.get(''), fresh.get('key')]
+    }
+
     /** Returns all that the guest can learn of a node, or the error's code. */
     function textAt(path: string): Promise<string> {
       const read = release === 'current' ? guest.getRedacted(path) : guest.getData(path)
@@ -65,13 +71,13 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
         await tree.rollOut({ key: 3, ...others }, everyone)
         const cache = await guest.cache('/c', canary)
         await cache.set(2)
-        assert.deepEqual([tree.get(''), tree.get('key')], [2, 3])
+        assert.deepEqual(await values(), [2, 3])
         assert.deepEqual(
           (await cache.revisions()).map(({ keys }) => keys[0]),
           ['key', ''],
         )
         await cache.rollback(1)
-        assert.deepEqual([tree.get(''), tree.get('key')], [1, cancels ? 2 : 3])
+        assert.deepEqual(await values(), [1, cancels ? 2 : 3])
       })
 
     it('publishes if the acl option admits it, which still keeps others out', async () => {
@@ -80,7 +86,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       await own.publish({ key: 2 })
       await own.rollOut({ key: 3 }, everyone)
       await (await guest.cache('/c')).set(2)
-      assert.deepEqual([tree.get(''), tree.get('key')], [2, 3])
+      assert.deepEqual(await values(), [2, 3])
       guest = await clientOf(release, 'other')
       assert.deepEqual([await textAt(revision), await textAt(rollOut)], ['COORD_NO_AUTH', 'COORD_NO_AUTH'])
     })
@@ -93,7 +99,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       await cache.set(3)
       if (!cancels) await cache.cancelRollOut()
       await until('the cache has the published value', () => cache.value === 3)
-      assert.equal(tree.get('key'), 'secret')
+      assert.equal((await values())[1], 'secret')
     })
 
     for (const permissions of ['cdrwa', 'rw'])
@@ -102,7 +108,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
         await tree.rollOut({ key: 2 }, everyone)
         await coord.setAcl('/c', [owner, entry('guest', permissions)])
         await (await guest.cache('/c')).set(2)
-        assert.deepEqual([tree.get(''), tree.get('key')], [2, 2])
+        assert.deepEqual(await values(), [2, 2])
       })
 
     for (const call of ['publish', 'rollOut'])
@@ -111,7 +117,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
         const old = await (await clientOf(lastRelease, 'owner')).treeCache('/c')
         await (call === 'publish' ? old.publish({ other: 1 }) : old.rollOut({ key: 2 }, everyone))
         await (await guest.cache('/c')).set(2)
-        assert.deepEqual([tree.get(''), tree.get('key')], [2, 2])
+        assert.deepEqual(await values(), [2, 2])
       })
 
     it("learns neither the key's values nor its ACL, nor the value of a new key", async () => {
@@ -137,7 +143,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       await assert.rejects(own.completeRollOut())
       await assert.rejects(own.rollback(0))
       await assert.rejects(own.widenRollOut(everyone))
-      assert.deepEqual([own.get(''), own.get('key'), tree.get('key')], [1, 'namesake', 3])
+      assert.deepEqual([own.get(''), own.get('key'), (await values())[1]], [1, 'namesake', 3])
     })
 
     it('cannot store a redacted rollout with write permission alone', async () => {
@@ -146,7 +152,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       await tree.rollOut({ key: 2 }, everyone)
       await cache.set(2)
       await assert.rejects(cache.widenRollOut(everyone))
-      assert.equal(tree.get('key'), 2)
+      assert.equal((await values())[1], 2)
     })
 
     for (const way of ["the root's ACL", 'the acl option', 'setAcl'])
@@ -161,6 +167,15 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       })
 
     if (release !== 'current') return
+
+    it('gets no reason that the acl option protects in an open history', async () => {
+      await tree.publish({ key: 2 }, { reason: 'public' })
+      await (await coord.treeCache('/c', { acl: [owner, entry('ops')] })).publish({ key: 3 }, { reason: 'private' })
+      assert.deepEqual(
+        (await (await guest.cache('/c')).revisions()).map(({ reason }) => reason),
+        ['public', undefined],
+      )
+    })
 
     it('gets no redacted copy from getData', async () => {
       await tree.rollOut({ key: 2 }, everyone)

@@ -58,6 +58,23 @@ describe('the copies of a protected key during a rolling upgrade @slow', () => {
     assert.equal(await (await old.cache('/c')).set(3), 2)
   })
 
+  it("let the earlier member publish if the root's ACL is masked", async () => {
+    await coord.setAcl(
+      '/c',
+      ['owner', 'team'].map((user) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions: 'cdrw' })),
+    )
+    await makeCopies()
+    await old.addAuth('digest', 'team:pw')
+    assert.equal(await (await old.cache('/c')).set(3), 2)
+  })
+
+  it('let the earlier member follow a rollout beside a protected history', async () => {
+    await coord.create('/c/.history', undefined, { acl: CREATOR_ALL_ACL })
+    await makeCopies()
+    assert.equal((await old.cache('/c')).value, 2)
+    assert.equal(await codeOf(old.getData('/c/.history/r-0000000000')), 'COORD_NO_AUTH')
+  })
+
   it("restore the key's own ACL", async () => {
     const [tree, { acl }] = [await makeCopies(), await coord.getAcl('/c/key')]
     await tree.publish({ key: undefined })
@@ -95,4 +112,36 @@ describe('a revision that is published as soon as an upgraded member has joined 
           ...(compatibleWith ? READ_ACL : []),
         ])
       })
+})
+
+describe('a revision in a new ensemble of shared members @slow', () => {
+  for (const hasEarlier of [false, true])
+    it(hasEarlier ? 'is readable while an earlier member restarts' : 'is protected from the start', async () => {
+      await using world = new World()
+      const [ports, api] = [await freePorts(3), hasEarlier ? await released(lastRelease) : { joinEnsemble }]
+      const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
+      const coords = await Promise.all(
+        ports.map((port, index) =>
+          (index === 0 ? api.joinEnsemble : joinEnsemble)({
+            name: `m${port}`,
+            share: world.folder(),
+            listen: { port },
+            peers,
+            valueEncoding: 'json',
+            sessionTimeoutMs: 60_000,
+          }),
+        ),
+      )
+      try {
+        const [first, coord] = coords as [Coord<unknown>, Coord<unknown>]
+        await coord.addAuth('digest', 'owner:pw')
+        await coord.create('/c')
+        await coord.create('/c/key', 1, { acl: CREATOR_ALL_ACL })
+        if (hasEarlier) await first.close()
+        await (await coord.treeCache('/c')).publish({ key: 2 })
+        assert.deepEqual((await coord.getAcl('/c/.history/r-0000000000')).acl.slice(1), hasEarlier ? READ_ACL : [])
+      } finally {
+        await Promise.all(coords.map((coord) => coord.close()))
+      }
+    })
 })

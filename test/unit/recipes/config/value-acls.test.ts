@@ -182,11 +182,12 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual([await codeOf(tree.rollback(0)), await aclAt('/c/key')], ['COORD_INVALID_ACL', OPEN_ACL])
   })
 
-  it('protects a secret that was deleted before its rollout completes', async () => {
+  it('protects a secret that was deleted before its rollout completes, but not a public key', async () => {
     await coord.create('/c/key', 1, { acl: ownerOnly })
+    await coord.create('/c/flag', 0, { acl: [...READ_ACL, ...ownerOnly] })
     const tree = await coord.treeCache('/c')
     await tree.rollOut({ flag: 1, key: 2 }, everyone)
-    await coord.delete('/c/key')
+    for (const path of ['/c/flag', '/c/key']) await coord.delete(path)
     await tree.completeRollOut()
     assert.deepEqual([tree.get('key'), await readableBy('guest')], [2, ['/c/flag']])
   })
