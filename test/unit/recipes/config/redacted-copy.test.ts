@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
-import { redactedKeysMax } from '../../../../lib/core/tree/redacted-copy.ts'
+import { redactedKeysMax } from '../../../../lib/core/config/redacted-copy.ts'
 import { type Client, type Coord, digestId, joinEnsemble, type TreeCache } from '../../../../lib/index.ts'
 import { lastRelease, releasedWithClients, releasesSince } from '../../../released/build.ts'
 import { codeOf } from '../../../support/outcomes.ts'

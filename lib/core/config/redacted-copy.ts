@@ -5,12 +5,12 @@
  * Recipes ask for it. Clients before 0.9.0 get it without asking, because they fail on any copy that they cannot read.
  * Any client can write these nodes, so they are scanned instead of parsed, which bounds the work.
  */
-import { type Identity, isPermitted } from './acl.ts'
+import { type Identity, isPermitted } from '../tree/acl.ts'
+import type { DataTree } from '../tree/data-tree.ts'
+import { nameOf, parentOf } from '../tree/path.ts'
+import type { WatchEvent } from '../tree/watch-table.ts'
+import type { Znode } from '../tree/znode.ts'
 import { accessToKeys, configurationOf, historyName, type KeyAccess, listIn, rollOutName } from './copied-keys.ts'
-import type { DataTree } from './data-tree.ts'
-import { nameOf, parentOf } from './path.ts'
-import type { WatchEvent } from './watch-table.ts'
-import type { Znode } from './znode.ts'
 
 /** The last key of a redacted copy. It forms no valid path, so every release fails to publish the copy's values. */
 export const redactionMark = '/protected'

@@ -5,9 +5,9 @@
  * The list grants only reads, which the session's member checks, so it does not affect the replicated state.
  */
 import { valueOfText } from '../../base/bytes.ts'
-import { aclLimits, type Identity, isPermitted, openAcl } from './acl.ts'
-import type { DataTree } from './data-tree.ts'
-import { nameOf, parentOf } from './path.ts'
+import { aclLimits, type Identity, isPermitted, openAcl } from '../tree/acl.ts'
+import type { DataTree } from '../tree/data-tree.ts'
+import { nameOf, parentOf } from '../tree/path.ts'
 
 export const historyName = '.history'
 export const rollOutName = '.rollout'
