@@ -6,6 +6,7 @@
  * rebuilt from disk.
  */
 
+import { firstWhere } from '../../lib/base/arrays.ts'
 import { assert } from '../../lib/base/errors.ts'
 import type { LogRecord } from '../../lib/ports/index.ts'
 import { hex } from '../storage-shared/store-fault.ts'
@@ -65,13 +66,6 @@ export class Ledger {
   }
 
   #firstAbove(zxid: bigint): number {
-    let low = 0
-    let high = this.#records.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((this.#records[middle]?.last ?? zxid) > zxid) high = middle
-      else low = middle + 1
-    }
-    return low
+    return firstWhere(0, this.#records.length, (index) => (this.#records[index]?.last ?? zxid) > zxid)
   }
 }
