@@ -3,6 +3,7 @@
 import { kindOf } from '../../lib/api/options/checks.ts'
 import { type CoordError, messageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
+import { tokenLengthMax } from '../../lib/remote/protocol/client-messages.ts'
 import { atMost } from '../../lib/system/bounded-waits.ts'
 
 /**
@@ -24,6 +25,12 @@ interface Answer {
   readonly error?: string
 }
 
+/** A member would close the connection without giving a reason. */
+function requireShort(token: unknown): void {
+  if (typeof token === 'string' && token.length > tokenLengthMax)
+    throw new RangeError(`token must have at most ${tokenLengthMax} characters, not ${token.length}`)
+}
+
 export class Tokens {
   readonly #option: TokenOption | undefined
   readonly #clock: Clock
@@ -39,6 +46,7 @@ export class Tokens {
   constructor(option: TokenOption | undefined, clock: Clock) {
     if (option !== undefined && typeof option !== 'string' && typeof option !== 'function')
       throw new TypeError('token must be a string or a function that returns a string')
+    requireShort(option)
     this.#option = option
     this.#clock = clock
     if (typeof option === 'string') this.current = option
@@ -68,6 +76,7 @@ export class Tokens {
   async #fetchToken(option: TokenFunction): Promise<Answer> {
     try {
       const token: unknown = await option(this.#rejection)
+      requireShort(token)
       return token === undefined || typeof token === 'string'
         ? { token }
         : { error: `expected a string, got ${kindOf(token)}` }

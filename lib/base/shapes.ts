@@ -84,7 +84,12 @@ export const optional = ({ accepts, schema }: Shape): Shape => ({
 })
 
 export const list = ({ accepts, schema }: Shape, countMax: number): Shape => ({
-  accepts: (value) => Array.isArray(value) && value.length <= countMax && value.every(accepts),
+  accepts: (value) => {
+    if (!Array.isArray(value) || value.length > countMax) return false
+    // `every` would skip the holes of a sparse array, which are sent as `undefined`.
+    for (const item of value) if (!accepts(item)) return false
+    return true
+  },
   schema: { kind: 'list', item: schema, countMax },
 })
 
@@ -95,10 +100,11 @@ export const object = <T extends object>(fields: { readonly [K in keyof T]-?: Sh
   const shapes = Object.entries<Shape>(fields)
   const checks = shapes.map(([name, { accepts }]) => ({ name, accepts }))
   return {
-    accepts: (value) =>
-      typeof value === 'object' &&
-      value !== null &&
-      checks.every(({ name, accepts }) => accepts((value as Record<string, unknown>)[name])),
+    accepts: (value) => {
+      if (typeof value !== 'object' || value === null) return false
+      for (const { name, accepts } of checks) if (!accepts((value as Record<string, unknown>)[name])) return false
+      return true
+    },
     schema: { kind: 'object', fields: new Map(shapes.map(([name, { schema }]) => [name, schema])) },
   }
 }

@@ -4,8 +4,8 @@
  */
 import { zxidZero } from '../../base/zxid.ts'
 import type { Channel } from '../protocol/channel.ts'
+import { isCallFrame } from '../protocol/client-messages.ts'
 import type { Hello, ItemFrame, Welcome } from '../protocol/protocol.ts'
-import { isCallFrame } from './client-messages.ts'
 
 const reason = 'the member has lost its data, including this session'
 

@@ -39,4 +39,14 @@ describe('a very large argument', () => {
     assert.deepEqual(plain(found), plain(expected))
     assert.equal(remote.dials, 2, 'one for the client, one for the other session')
   })
+
+  it('fails alone if it is a multiRead of more than 65,536 reads @slow', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1 })
+    const remote = fleet.connect()
+    const read = (length: number) =>
+      fleet.until(remote.client.multiRead(Array.from({ length }, () => ({ type: 'exists', path: '/a' }))))
+    await assert.rejects(read(65_537), { code: 'COORD_TOO_LARGE', message: /65537 reads.* 65536/ })
+    assert.equal((await read(65_536)).length, 65_536)
+    assert.equal(remote.dials, 1)
+  })
 })

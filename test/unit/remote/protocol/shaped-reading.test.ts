@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { clientMessage, isCallFrame, isHello } from '../../../../lib/remote/protocol/client-messages.ts'
 import { decodeAs as decodeAsInSteps } from '../../../../lib/remote/protocol/shaped-reading.ts'
 import { encodeValue } from '../../../../lib/remote/protocol/value-bytes.ts'
-import { clientMessage, isCallFrame, isHello } from '../../../../lib/remote/server/client-messages.ts'
 
 const frame = (calls: unknown, rest: object = {}) => ({ kind: 'calls', calls, received: 3, sentAt: 1.5, ...rest })
 const write = { kind: 'write', id: 1, cxid: 1 }

@@ -1,5 +1,9 @@
-/** Validates the messages of remote clients. A member passes only messages of these shapes to its sessions. */
+/**
+ * Validates the messages of remote clients. A member closes the connection if a message has another shape, so a client
+ * checks each call against the same shapes before it sends the call.
+ */
 
+import type { ErrorCode } from '../../base/errors.ts'
 import {
   boolean,
   bytes,
@@ -29,8 +33,8 @@ import {
   type SessionTicket,
   type WatchKind,
 } from '../../ports/session-link.ts'
-import { decisionShape } from '../protocol/decision-shape.ts'
-import type { CallFrame, ClientMessage, Hello, RemoteOpening } from '../protocol/protocol.ts'
+import { decisionShape } from './decision-shape.ts'
+import type { CallFrame, ClientMessage, Hello, RemoteOpening } from './protocol.ts'
 
 type Variant<T, D extends keyof T, K> = Omit<Extract<T, { readonly [key in D]: K }>, D>
 
@@ -185,6 +189,18 @@ const call = union<SessionCall, 'kind'>('kind', {
   closeStream: ofId,
 })
 
+/** Returns the error for a call that a member would reject by closing the connection, or undefined for any other call. */
+export function unsendable(checked: SessionCall): { readonly code: ErrorCode; readonly reason: string } | undefined {
+  if (call.accepts(checked)) return undefined
+  const count = checked.kind === 'read' && 'reads' in checked.read ? checked.read.reads.length : 0
+  if (count > countMax) {
+    const reason = `the request contains ${count} reads, but the limit with thread, share or connect is ${countMax}: split it into smaller requests`
+    return { code: 'COORD_TOO_LARGE', reason }
+  }
+  const reason = 'the call was not sent, because an argument or option has the wrong type or is out of range'
+  return { code: 'COORD_BAD_ARGUMENTS', reason }
+}
+
 const ticket = object<SessionTicket>({ id: where(long, (value) => value !== 0n), password: bytes(64) })
 
 /** The session options that a client may set. The member ignores all other fields. */
@@ -205,6 +221,8 @@ const opening = object<RemoteOpening>({
 
 const linkName = where(text(32), (value) => /^[\da-f]{32}$/.test(value as string))
 
+export const tokenLengthMax = 0x4000
+
 export const hello: Shape = object<Hello>({
   kind: oneOf('hello'),
   version: natural,
@@ -213,7 +231,7 @@ export const hello: Shape = object<Hello>({
   opening,
   received: natural,
   sentAt: time,
-  token: optional(text(0x4000)),
+  token: optional(text(tokenLengthMax)),
   localProofs: optional(list(text(64), 16)),
   waits: optional(boolean),
   isStopping: optional(boolean),
