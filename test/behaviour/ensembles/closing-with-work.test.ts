@@ -1,4 +1,4 @@
-/** Checks what docs/guides/jobs.md and recipes.md say about `close()` while a job is running. */
+/** Checks what docs/guides/jobs.md and shutdown.md say about `close()` while a job is running. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'

@@ -7,7 +7,7 @@ import type { Command } from './project.ts'
 import type { Runtime } from './runtimes.ts'
 
 const [, handlersOfManual = ''] =
-  /```js\n(async function shutDown[^`]+)```/.exec(readFileSync('docs/guides/recipes.md', 'utf8')) ?? []
+  /```js\n(async function shutDown[^`]+)```/.exec(readFileSync('docs/guides/shutdown.md', 'utf8')) ?? []
 const webHandler = `addEventListener('unhandledrejection', (event) => {
   event.preventDefault()
   coord.close().then(() => process.exit(1))

@@ -1,6 +1,6 @@
 /**
  * Checks the recipes' pages against api/current.txt. Every function, method, property and event must be in the first
- * column of its page's table of members. Every field of an option or a result must appear in code on that page.
+ * column of its page's tables of members. Every field of an option or a result must appear in code on that page.
  */
 import assert from 'node:assert/strict'
 import { textOf } from './pages.ts'
@@ -100,7 +100,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
 
 /** Types that only describe an argument that is documented elsewhere. */
 const argumentTypes = ['AnyRecipeTarget', 'RecipeTarget', 'ChildJobQueue', 'HandleOptions']
-/** recipes.md documents `signal` for all recipes, and upgrading.md lists the deprecated `ifValue`. */
+/** timeouts.md documents `signal` for all recipes, and upgrading.md lists the deprecated `ifValue`. */
 const commonFields = ['signal', 'ifValue']
 
 const report = textOf('api/current.txt')
@@ -115,10 +115,12 @@ const membersOf = (type: string): string[] => matchesOf(report, new RegExp(Strin
 const eventTypesOf = (type: string): string[] =>
   matchesOf(report, new RegExp(String.raw`${linesOf(type)} extends EventEmitter<0>: = \S+ type (\w+)`, 'gm'))
 
-/** Returns `receiver.member`, `event name` or a function's name for everything in the first column of the table. */
+/** Returns `receiver.member`, `event name` or a function's name for everything in the first column of the tables. */
 function documentedIn(page: string): string[] {
-  const [, table = ''] = /^\| Name \| Description \|\n((?:\|.*\n)+)/m.exec(page) ?? []
-  return matchesOf(table, /^\| (.+?) \|/gm).flatMap((cell) => {
+  const firstCellsOf = (tables: RegExp): string[] => matchesOf(matchesOf(page, tables).join(''), /^\| (.+?) \|/gm)
+  const members = firstCellsOf(/^\| Name \|(?: Result \|)? Description \|\n((?:\|.*\n)+)/gm)
+  const events = firstCellsOf(/^\| Event \| Arguments \| Description \|\n((?:\|.*\n)+)/gm)
+  return [...members, ...events.map((cell) => `event ${cell}`)].flatMap((cell) => {
     let receiver = ''
     return [...cell.matchAll(/`(?:coord\.|new )?(\w*)(\.\w+)?[^`]*`/g)].map(([, name = '', member = '']) => {
       // A member without a receiver belongs to the previous one: `lock.held`, `.signal`.

@@ -123,7 +123,7 @@ describe('a public method without a quorum @slow', () => {
   })
 
   it('is listed in the manual if it waits', () => {
-    const manual = readFileSync('docs/guides/recipes.md', 'utf8')
+    const manual = readFileSync('docs/guides/timeouts.md', 'utf8')
     const listed = manual.split('\n').filter((line) => /^- \*\*(?:Pending|Long-lived) calls/.test(line))
     const isListed = (name: string) => new RegExp(`[\`.]${name.split('.')[1]}\``).test(listed.join())
     assert.deepEqual(
