@@ -10,23 +10,30 @@ import { textOf } from './pages.ts'
 /** Maps each field name to whether the field is always present. */
 type Fields = ReadonlyMap<string, boolean>
 
+const codesIn = (text: string): string[] => [...text.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
+
 /**
- * Returns the documented fields of each object, keyed by the first cell of its row: a command and a jq path into its
- * output.
+ * Returns the documented fields of each object, keyed by a command and a jq path into its output. The line above a
+ * table names its objects. A row can list the fields of a nested object, as `{ name, pid? }`.
  */
 function documented(): ReadonlyMap<string, Fields> {
-  const rows = textOf('docs/reference/json-output.md').matchAll(/^\| (`.*`) \| (`.*`) \|$/gm)
-  const codesIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
-  return new Map(
-    [...rows].flatMap(([, objects, fields]) => {
-      const known = new Map(
-        codesIn(fields)
-          .flatMap((code) => code.split(', '))
-          .map((field) => [field.replace('?', ''), !field.endsWith('?')]),
-      )
-      return codesIn(objects).map((name) => [name, known] as const)
-    }),
-  )
+  const objects = new Map<string, Map<string, boolean>>()
+  const add = (name: string, field: string): void => {
+    const fields = objects.get(name) ?? new Map<string, boolean>()
+    objects.set(name, fields.set(field.replaceAll(/[[\]?]/g, ''), !field.endsWith('?')))
+  }
+  const addRow = (name: string, row: string): void => {
+    const [, fields = '', meaning = ''] = row.split('|')
+    const nested = /`\{ (.*?) \}`/.exec(meaning)?.[1]?.split(', ') ?? []
+    for (const field of codesIn(fields)) {
+      if (!field.includes('.')) add(name, field)
+      for (const inner of nested) add(`${name}${name.includes('.') ? '' : ' '}.${field.replace('?', '')}`, inner)
+    }
+  }
+  const tables = textOf('docs/reference/json-output.md').matchAll(/^\*\*.*\*\* \((.*)\):\n\n((?:\|.*\n)+)/gm)
+  for (const [, names = '', rows = ''] of tables)
+    for (const name of codesIn(names)) for (const row of rows.split('\n')) addRow(name, row)
+  return objects
 }
 
 function* objectsIn(command: string, value: unknown, place = ''): Generator<readonly [name: string, object: object]> {
