@@ -1,0 +1,55 @@
+/**
+ * Errors, warnings and alerts name pages of the manual. Installed releases keep printing those links, so a page must
+ * keep its path and its answer when the manual is reorganized.
+ */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { brotliDecompressSync } from 'node:zlib'
+import { releasesSince } from '../../released/build.ts'
+import { root, textOf } from './pages.ts'
+
+/** For each printed link, the passages that its messages send the reader to. */
+const answers: Readonly<Record<string, readonly RegExp[]>> = {
+  'docs/guides/single-executables.md': [/`thread`.*`joinEnsemble` rejects/],
+  'docs/guides/worker-thread.md': [/external package/, /bundle `.*\/worker\.js`/],
+  'docs/operations/backups.md': [/new FileStorage\(.*\/store.*restoreFrom/, /^#+ Restore replicas$/m],
+}
+
+/** The links to the manual in a source file, without those in comment lines. */
+const printedLinksIn = (source: string): string[] =>
+  source
+    .split('\n')
+    .filter((line) => !/^\s*(?:\/?\*|\/\/|# )/.test(line))
+    .flatMap((line) => line.match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [])
+
+function modulesOf(release: string): string[] {
+  const packed = brotliDecompressSync(readFileSync(join(root, 'test/released', release, 'package.br')))
+  const files = JSON.parse(packed.toString()) as Record<string, string>
+  return Object.entries(files).flatMap(([path, text]) => (path.endsWith('.js') ? [text] : []))
+}
+
+const sourcesIn = (folder: string): string[] =>
+  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.(?:ts|yaml)$/.test(name))
+    .map((name) => textOf(join(folder, name)))
+
+describe('the links that errors, warnings and alerts print', () => {
+  it('are all listed with their answers', () => {
+    // The manual has had its folders since 0.3.0. Earlier releases name a page that ships in their own package.
+    const released = releasesSince('0.3.0').flatMap(modulesOf)
+    const current = ['lib', 'adapters', 'examples/monitoring'].flatMap(sourcesIn)
+    const printed = new Set([...released, ...current].flatMap(printedLinksIn))
+    assert.deepEqual([...printed].sort(), Object.keys(answers).sort())
+  })
+
+  for (const [link, passages] of Object.entries(answers)) {
+    it(`lead to the answer in ${link}`, () => {
+      const page = textOf(link.replace(/#.*/, ''))
+      assert.deepEqual(
+        passages.filter((passage) => !passage.test(page)),
+        [],
+      )
+    })
+  }
+})
