@@ -5,7 +5,7 @@ import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
 import { redactedKeysMax } from '../../../../lib/core/config/redacted-copy.ts'
 import { type Client, type Coord, digestId, joinEnsemble, type TreeCache } from '../../../../lib/index.ts'
-import { lastRelease, releasedWithClients, releasesSince } from '../../../released/build.ts'
+import { releasedWithClients, releasesSince } from '../../../released/build.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 import { until } from '../../../support/until.ts'
 
@@ -94,7 +94,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
     it('follows a rollout of the root and that key, and cancels it by publishing', async () => {
       const cache = await guest.cache('/c', canary)
       await tree.rollOut({ '': 2, key: 2 }, { percent: 0 })
-      await (await (await clientOf(lastRelease, 'owner')).treeCache('/c')).widenRollOut(everyone)
+      await (await (await clientOf('0.8.0', 'owner')).treeCache('/c')).widenRollOut(everyone)
       await until('the cache has the candidate', () => cache.value === 2)
       await cache.set(3)
       if (!cancels) await cache.cancelRollOut()
@@ -112,9 +112,9 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       })
 
     for (const call of ['publish', 'rollOut'])
-      it(`keeps an unrelated rollout after a ${call} by release ${lastRelease}`, async () => {
+      it(`keeps an unrelated rollout after a ${call} by release 0.8.0`, async () => {
         await tree.rollOut({ key: 2 }, everyone)
-        const old = await (await clientOf(lastRelease, 'owner')).treeCache('/c')
+        const old = await (await clientOf('0.8.0', 'owner')).treeCache('/c')
         await (call === 'publish' ? old.publish({ other: 1 }) : old.rollOut({ key: 2 }, everyone))
         await (await guest.cache('/c')).set(2)
         assert.deepEqual(await values(), [2, 2])

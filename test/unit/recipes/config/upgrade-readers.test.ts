@@ -1,10 +1,10 @@
-/** A configuration with a protected key, while the ensemble still has a member of the previous release. */
+/** A configuration with a protected key, while the ensemble still has a member of release 0.8.0. */
 
 import assert from 'node:assert/strict'
 import { FileStorage } from '../../../../adapters/storage-file/index.ts'
 import { type Coord, CREATOR_ALL_ACL, digestId, joinEnsemble, READ_ACL } from '../../../../lib/index.ts'
 import { World } from '../../../integration/sockets/fixture.ts'
-import { lastRelease, released } from '../../../released/build.ts'
+import { released } from '../../../released/build.ts'
 import { freePorts } from '../../../support/free-ports.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 
@@ -19,7 +19,7 @@ describe('the copies of a protected key during a rolling upgrade @slow', () => {
     const peers = [first, second].map((port) => `ws://127.0.0.1:${port}`)
     const at = (port: number) =>
       ({ name: `m${port}`, listen: { port }, peers, valueEncoding: 'json', sessionTimeoutMs: 60_000 }) as const
-    const api = await released(lastRelease)
+    const api = await released('0.8.0')
     ;[old, coord] = await Promise.all([api.joinEnsemble(at(first)), joinEnsemble(at(second))])
     await coord.addAuth('digest', 'owner:pw')
     await coord.create('/c', 1)
@@ -93,11 +93,11 @@ describe('the copies of a protected key during a rolling upgrade @slow', () => {
 })
 
 describe('a revision that is published as soon as an upgraded member has joined @slow', () => {
-  for (const compatibleWith of [undefined, lastRelease] as const)
+  for (const compatibleWith of [undefined, '0.8.0'] as const)
     for (const thread of [false, true])
       it(`is ${compatibleWith ? 'readable with compatibleWith' : 'protected'} (thread: ${thread})`, async () => {
         await using world = new World()
-        const [folder, api] = [world.folder(), await released(lastRelease)]
+        const [folder, api] = [world.folder(), await released('0.8.0')]
         const options = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
         const old = await api.joinEnsemble({ ...options, storage: new api.FileStorage(folder) })
         await old.addAuth('digest', 'owner:pw')
@@ -118,7 +118,7 @@ describe('a revision in a new ensemble of shared members @slow', () => {
   for (const hasEarlier of [false, true])
     it(hasEarlier ? 'is readable while an earlier member restarts' : 'is protected from the start', async () => {
       await using world = new World()
-      const [ports, api] = [await freePorts(3), hasEarlier ? await released(lastRelease) : { joinEnsemble }]
+      const [ports, api] = [await freePorts(3), hasEarlier ? await released('0.8.0') : { joinEnsemble }]
       const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
       const coords = await Promise.all(
         ports.map((port, index) =>
