@@ -95,7 +95,7 @@ describe('names that stay in memory', () => {
   })
 
   // Only before Node.js 24 does a settled promise keep its async context.
-  it('@sample do not include the callers of a semaphore that is remembered as contended', async () => {
+  it('@sample do not accumulate in the async contexts of a full semaphore’s past callers', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const contended = new Case(ensemble.coords[0], 'contended', async (client, id) => {
       const semaphore = client.semaphore(`/${Number(id.slice(2))}`, 1)

@@ -11,7 +11,7 @@ function runCases(...filter: string[]): void {
   assert.equal(status, 0, stdout + stderr)
 }
 
-describe('many waiters and many names cost no more than their number', () => {
-  it('with topics and the readers of a lock @sample', () => runCases('--grep', '@sample'))
-  it('with the other recipes', () => runCases('--grep', '@sample', '--invert'))
+describe('the work grows at most linearly with the number of waiters or names', () => {
+  it('for topics and shared locks @sample', () => runCases('--grep', '@sample'))
+  it('for the other recipes', () => runCases('--grep', '@sample', '--invert'))
 })

@@ -111,7 +111,7 @@ describe('handle leak detection', () => {
     assert.deepEqual(warnings, [])
   })
 
-  it('does not count the handles that were closed, or whose namespace was @slow', async () => {
+  it('does not count closed handles, or the handles of a closed namespace @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const handleRequest = async (): Promise<void> => {
       await using request = ensemble.coords[0].namespace('/app')

@@ -43,11 +43,13 @@ async function afterEachTimeout(
 }
 
 /** Leaves one item in a queue whose parent nodes exist. */
-const fill = (kind: 'queue' | 'priorityQueue') => async (client: Client) => {
-  await client[kind]('/q').put('used')
-  await (await client[kind]('/q').take()).done()
-  await client[kind]('/q').put('first', kind === 'queue' ? {} : { priority: 5 })
-}
+const fill =
+  (kind: 'queue' | 'priorityQueue', value = 'first') =>
+  async (client: Client) => {
+    await client[kind]('/q').put('used')
+    await (await client[kind]('/q').take()).done()
+    await client[kind]('/q').put(value, kind === 'queue' ? {} : { priority: 5 })
+  }
 const take = (kind: 'queue' | 'priorityQueue') => (client: Client, options?: WaitOptions) =>
   client[kind]('/q').take(options)
 
@@ -123,11 +125,13 @@ describe('the item of a take that has timed out', () => {
       },
     ))
 
-  it('does not overtake a more urgent item', () =>
-    afterEachTimeout(fill('priorityQueue'), take('priorityQueue'), async (client) => {
-      await client.priorityQueue('/q').put('urgent', { priority: 1 })
-      assert.equal((await take('priorityQueue')(client)).value, 'urgent')
-    }))
+  // A large item arrives a round trip later, so its take can still be pending when the put resolves.
+  for (const length of [1, 5000])
+    it(`does not overtake a more urgent item if its length is ${length}`, () =>
+      afterEachTimeout(fill('priorityQueue', 'x'.repeat(length)), take('priorityQueue'), async (client) => {
+        await client.priorityQueue('/q').put('urgent', { priority: 1 })
+        assert.equal((await take('priorityQueue')(client)).value, 'urgent')
+      }))
 
   it('is not delivered to a call that is aborted or closed', () =>
     afterEachTimeout(fill('queue'), take('queue'), async (client) => {

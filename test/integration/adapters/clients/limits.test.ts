@@ -43,7 +43,7 @@ describe('serveClients with resource limits', () => {
     await until('the connection closes', () => silent.readyState === WebSocket.CLOSED)
   })
 
-  it('closes an unauthenticated connection for a newer one, or for an invalid or oversized message', async () => {
+  it('closes an unauthenticated connection if a newer connection needs its slot, or if it sends a bad message', async () => {
     // No timeout can close a connection during this test.
     Object.assign(clientLimits, { unauthenticatedMax: 1, greetingTimeoutMs: 3_600_000 })
     await using coord = await joinEnsemble()

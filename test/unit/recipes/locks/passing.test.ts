@@ -50,6 +50,34 @@ describe('a semaphore of 3', () => {
       assert.equal(granted, expected)
     })
 
+  for (const [permits, expected] of [
+    [3, 1],
+    [1, 0],
+    [2, 0],
+  ] as const)
+    test(`invites ${expected} waiters past a stalled waiter with ${permits} permits`, async ({
+      fleet,
+      remote,
+      coord,
+    }) => {
+      const holder = await fleet.until(coord.openSession())
+      await fleet.until(times(3, () => semaphore(holder, '/s', 3).acquire()))
+      const pool = coord.semaphore('/s', 3)
+      const first = pool.acquire()
+      remote.client
+        .semaphore('/s', permits)
+        .acquire()
+        .catch(() => {})
+      await fleet.advance(500)
+      let passed = 0
+      times(2, () => pool.acquire().then(() => passed++)).catch(() => {})
+      await fleet.advance(500)
+      fleet.isolate(remote)
+      await fleet.until(Promise.all([holder.close(), first]))
+      await fleet.advance(500)
+      assert.deepEqual([passed, await fleet.until(pool.tryAcquire())], [expected, undefined])
+    })
+
   test("does not let tryAcquire overtake its session's acquire", async ({ fleet, client, coord }) => {
     for (const [index, caller] of [client, coord].entries()) {
       const pool = caller.semaphore(`/${index}`, 3)

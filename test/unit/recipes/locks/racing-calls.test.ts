@@ -31,6 +31,29 @@ describe("one client's calls for a lock", () => {
   })
 })
 
+describe('a semaphore of 2 in a namespace that is still being created', () => {
+  for (const gapMs of [3, 13, 23])
+    test(`grants 2 leases to a distant client's calls, ${gapMs} ms apart, and a rival's`, async ({
+      fleet,
+      client,
+      coord,
+    }) => {
+      for (let rivalMs = 2; rivalMs < 70; rivalMs += 5) {
+        let granted = 0
+        const acquireAfter = async (ms: number, caller: Client): Promise<void> => {
+          await fleet.sleep(ms)
+          await caller.namespace(`/${rivalMs}`).semaphore('/s', 2).acquire()
+          granted += 1
+        }
+        Promise.all([acquireAfter(0, client), acquireAfter(gapMs, client), acquireAfter(rivalMs, coord)]).catch(
+          () => {},
+        )
+        await fleet.advance(300)
+        assert.equal(granted, 2, `with a rival after ${rivalMs} ms`)
+      }
+    })
+})
+
 describe('two processes that each request both permits of a semaphore at once', () => {
   async function useBoth(caller: Client, path: string): Promise<void> {
     const pool = caller.semaphore(path, 2)

@@ -33,6 +33,21 @@ describe('a client that authenticates again', () => {
       3,
     )
 
+  for (const change of [{ access: 'read' }, { root: '/other' }, { root: '/shop/kept' }, { root: '/sho' }] as const)
+    withTenant(
+      `with ${JSON.stringify(change)} loses an ephemeral node that it may no longer delete`,
+      async (tenant) => {
+        const { fleet, coord, client } = tenant
+        for (const path of ['/kept/first', '/online', '/kept/last'])
+          await client.create(path, undefined, { mode: 'ephemeral', parents: true })
+        assert.ok(await coord.exists('/shop/online'))
+        fleet.authenticate = (grant) => ({ ...grant, ...change })
+        fleet.cut(tenant)
+        await fleet.sleep(30_000)
+        assert.equal(await coord.exists('/shop/online'), undefined)
+      },
+    )
+
   withTenant('keeps a session without ephemeral nodes, or with write access', async (tenant) => {
     const { fleet, client } = tenant
     const lock = await client.lock('/stock')

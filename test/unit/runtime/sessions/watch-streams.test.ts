@@ -36,8 +36,9 @@ describe('ChangeWindow (recent change history)', () => {
       '/ü/🐟',
       ...[15, 16, 17, 18].map((depth) => '/a'.repeat(depth)),
     )
+    const types = fc.constantFrom('created' as const, 'changed' as const, 'deleted' as const)
     const step = fc.record({
-      created: fc.array(paths, { maxLength: 3 }),
+      changes: fc.array(fc.tuple(types, paths), { maxLength: 3 }),
       path: paths,
       recursive: fc.boolean(),
       back: fc.nat(12),
@@ -45,10 +46,10 @@ describe('ChangeWindow (recent change history)', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 40 }), (steps) => {
         const window = new ChangeWindow({ changes: 16, bytes: 100_000 }, at(0))
-        for (const [index, { created, back, ...scope }] of steps.entries()) {
+        for (const [index, { changes, back, ...scope }] of steps.entries()) {
           window.push(
             at(index + 1),
-            created.map((path) => ({ ...change(path), type: 'created' })),
+            changes.map(([type, path]) => ({ ...change(path), type })),
           )
           const isInScope = (path: string): boolean =>
             path === scope.path ||
@@ -56,8 +57,11 @@ describe('ChangeWindow (recent change history)', () => {
           const replay = (next: ChangeWindow['next'], after: Zxid): string[] => {
             const entry = next(after)
             if (entry === undefined) return []
-            const found = entry.changes.filter(({ path }) => isInScope(path))
-            return [...found.map(({ path }) => `${entry.zxid} ${path}`), ...replay(next, entry.zxid)]
+            // Only a recursive stream reports a change to a child's data.
+            const found = entry.changes.filter(({ type, path }) =>
+              type === 'changed' && !scope.recursive ? path === scope.path : isInScope(path),
+            )
+            return [...found.map(({ type, path }) => `${entry.zxid} ${type} ${path}`), ...replay(next, entry.zxid)]
           }
           const from = at(Math.max(Number(window.start), index + 1 - back))
           assert.deepEqual(
@@ -381,3 +385,31 @@ describe('watch stream buffering', () => {
 })
 
 const byPath = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1)
+
+describe('a resumed watch stream', () => {
+  const operations = [
+    ...['/a', '/a/b', '/a/b/c'].flatMap((path) => [create(path), setData(path, 'x')]),
+    ...['/a/b/c', '/a/b', '/a'].map((path) => remove(path)),
+  ]
+  for (const path of ['/', '/a', '/a/b', '/a/b/c'])
+    for (const recursive of [false, true])
+      it(`of ${path}${recursive ? ' and its descendants' : ''} receives the events of an uninterrupted stream`, () => {
+        const fixture = new Fixture()
+        const streams = streamsOf(fixture, { changes: 100, bytes: 100_000 })
+        const request = { path, recursive, includeData: false, from: fixture.state.lastZxid }
+        const open = () => {
+          const events: StreamEvent[] = []
+          const deliver = (batch: readonly StreamEvent[]): void => void events.push(...batch)
+          return { events, stream: streams.open(request, { identities: [], deliver, onCaughtUp: () => {} }) }
+        }
+        const live = open()
+        for (const operation of operations) {
+          const { stamp, changes } = fixture.write(operation)
+          streams.onChanged(stamp.zxid, changes)
+        }
+        const resumed = open()
+        for (const { stream } of [live, resumed]) stream.pump()
+        assert.ok(live.events.length >= 2)
+        assert.deepEqual(resumed.events, live.events)
+      })
+})
