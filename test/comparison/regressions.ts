@@ -29,7 +29,7 @@ export const regressions = [
   },
   {
     title: 'an aborted take() or acquire() keeps its waiter node',
-    file: 'lib/recipes/locks/wait-queue.ts',
+    file: 'lib/recipes/locks/take-or-wait.ts',
     find: "if (taken === undefined || taken === 'lost') void waiter.leave()",
     replace: "if (taken === 'lost') void waiter.leave()",
     family: 'interruptions',

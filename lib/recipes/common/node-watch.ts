@@ -6,6 +6,7 @@ import type { WatchListener } from '../../api/options/call-options.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { hasCode } from '../../base/errors.ts'
 import { abortNow, follow } from '../../system/aborts.ts'
+import type { EarlyWatch } from './early-reads.ts'
 import { hasEnded as isClientOver } from './lifetime.ts'
 import { backOff } from './waiting.ts'
 
@@ -32,26 +33,6 @@ export interface Ending {
   readonly signal: () => AbortSignal
 }
 
-/** Passes a watch to `listener`. Resolves with false unless it watches this incarnation, which is still unchanged. */
-export type EarlyWatch = (czxid: bigint, listener: WatchListener) => Promise<boolean>
-
-/** Watches a node whose create has just been sent, so that `followNode` needs no round trip of its own. */
-export function watchEarly(session: RecipeSession, path: string): EarlyWatch {
-  let hasFired = false
-  let onEvent: WatchListener = () => {
-    hasFired = true
-  }
-  const watched = session.getData(path, { watch: (event) => onEvent(event) }).then(
-    ({ stat }) => (stat.version === 0 ? stat.czxid : undefined),
-    () => undefined,
-  )
-  return async (czxid, listener) => {
-    if ((await watched) !== czxid || hasFired) return false
-    onEvent = listener
-    return true
-  }
-}
-
 /**
  * Reports a node's changes and its deletion until `isOver` returns true. Resolves after the first read. Never rejects.
  *
@@ -59,7 +40,8 @@ export function watchEarly(session: RecipeSession, path: string): EarlyWatch {
  * watch event, either between two one-shot watches or while the replica was catching up from a snapshot.
  *
  * `getData` is used because it leaves no watch on a missing node. A session that has reached its watch limit polls
- * instead, backing off to every two seconds. A valid `earlyWatch` replaces the first read and its `onData`.
+ * instead, backing off to every two seconds. A valid `earlyWatch` replaces the first read, so `onData` is then not
+ * called until the node changes.
  */
 export function followNode(
   context: Pick<RecipeContext, 'clock'>,

@@ -25,8 +25,8 @@ export const pendingCleanups = (session: RecipeSession, parent: string = anyPare
   cleanups.get(session)?.get(parent)
 
 /**
- * Calls `read` after the session's current cleanups under `parent`, so that it does not take their nodes for another
- * caller's. Like a request, the wait fails after the request timeout.
+ * Calls `read` after the session's current cleanups under `parent`, so that it does not mistake their nodes for
+ * another caller's. Like a request, the wait fails after the request timeout.
  */
 export function afterCleanups<T>(
   context: RecipeContext,

@@ -14,7 +14,7 @@ import { readNode } from '../common/nodes.ts'
 import { createIn, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
-import { claimOnce } from '../locks/wait-queue.ts'
+import { claimOnce } from '../locks/take-or-wait.ts'
 import { type Delayed, delayedIdOf, delayedOf, itemPrefix, type QueuePaths } from './queue-tree.ts'
 
 /** The maximum number of items moved per batch. */

@@ -24,7 +24,8 @@ import { untilResumed } from '../common/quorum.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
 import { watchUntil } from '../common/watch-until.ts'
 import { inSequence } from '../locks/sequences.ts'
-import { claimOnce, createSequential, takeOrWait, type WaiterNode } from '../locks/wait-queue.ts'
+import { claimOnce, takeOrWait } from '../locks/take-or-wait.ts'
+import { createSequential, type WaiterNode } from '../locks/waiter-nodes.ts'
 import { withFront } from './queue-front.ts'
 
 type Taken<V> = { readonly value: V } | { readonly error: unknown; readonly isConsumed?: true }

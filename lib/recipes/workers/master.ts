@@ -17,7 +17,8 @@ import type { Mirror, MirrorChange } from '../common/mirror.ts'
 import { SessionScope } from '../common/node-watch.ts'
 import { ensureParent } from '../common/parents.ts'
 import { retryThroughOutages } from '../common/retries.ts'
-import { enqueue, flushWrites, type WaiterNode } from '../locks/wait-queue.ts'
+import { enqueue } from '../locks/wait-queue.ts'
+import { flushWrites, type WaiterNode } from '../locks/waiter-nodes.ts'
 import type { WorkersPaths } from './workers-tree.ts'
 
 /** The maximum number of operations in one `multi` transaction. */
