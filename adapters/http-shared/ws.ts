@@ -15,7 +15,10 @@ let loaded: Package | undefined
 
 /** @internal */
 export function ws(): Package {
-  loaded ??= createRequire(import.meta.url)('ws') as Package
+  if (loaded !== undefined) return loaded
+  // File tracers, such as Nitro's, follow only a `require` that is bound to a variable.
+  const load = createRequire(import.meta.url)
+  loaded = load('ws') as Package
   return loaded
 }
 
