@@ -11,12 +11,14 @@ const delayMaxMs = 0x7fff_ffff
 const suspensionMinMs = 100
 
 export class BrowserClock implements Clock {
-  readonly #channel = new MessageChannel()
+  /** Edge runtimes have no `MessageChannel`. */
+  readonly #channel = typeof MessageChannel === 'undefined' ? undefined : new MessageChannel()
   readonly #deferred: (() => void)[] = []
   #suspendedMs = 0
   #wallLead = Date.now() - performance.now()
 
   constructor() {
+    if (this.#channel === undefined) return
     const { port1 } = this.#channel as unknown as { readonly port1: { onmessage: () => void } }
     port1.onmessage = () => this.#deferred.shift()?.()
   }
@@ -68,7 +70,8 @@ export class BrowserClock implements Clock {
 
   defer(callback: () => void): void {
     this.#deferred.push(callback)
-    this.#channel.port2.postMessage(undefined)
+    if (this.#channel === undefined) setTimeout(() => this.#deferred.shift()?.(), 0)
+    else this.#channel.port2.postMessage(undefined)
   }
 
   afterMicrotasks(callback: () => void): void {
