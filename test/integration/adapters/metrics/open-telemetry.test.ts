@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { type Histogram, MeterProvider } from '@opentelemetry/sdk-metrics'
 import { joinEnsemble } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
+import { createTestEnsemble } from 'embedded-coord/testing'
 import { metrics } from '../../../../adapters/metrics/definitions.ts'
 import { Collector, nameInPrometheus } from './otlp.ts'
 
@@ -43,5 +44,53 @@ describe('observe with OpenTelemetry', () => {
     )
     assert.equal(collected.get('embedded_coord_data_bytes')?.descriptor.unit, 'By')
     await provider.shutdown()
+  })
+})
+
+describe('an OpenTelemetry series whose subject is gone', () => {
+  async function valuesOf(reader: Collector, name: string, labels: Record<string, string> = {}): Promise<unknown[]> {
+    const points = (await reader.metrics()).get(`embedded_coord_${name}`)?.dataPoints ?? []
+    return points
+      .filter(({ attributes }) => Object.entries(labels).every(([label, value]) => attributes[label] === value))
+      .map(({ value }) => value)
+  }
+
+  it('reports no backlog for a deleted queue to any reader, but keeps its count of failed jobs', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const readers = [new Collector(), new Collector()] as const
+    observe(coord, new MeterProvider({ readers: [...readers] }).getMeter('orders'))
+    const mails = coord.jobs('mails')
+    const worker = await ensemble.until(mails.work(() => Promise.reject(new Error('bounced')), { attempts: 1 }))
+    worker.on('failed', () => {})
+    await assert.rejects(ensemble.until((await mails.submit(1)).result()))
+    await ensemble.until(worker.close())
+    await mails.submit(2)
+    const counts = async (reader: Collector): Promise<unknown[]> => {
+      await reader.metrics()
+      await ensemble.advance(30_000)
+      return [
+        ...(await valuesOf(reader, 'jobs', { state: 'waiting' })),
+        ...(await valuesOf(reader, 'jobs', { state: 'failed' })),
+      ]
+    }
+    for (const reader of readers) assert.deepEqual(await counts(reader), [1, 1])
+    await coord.delete('/jobs/mails', { recursive: true })
+    for (const reader of readers) assert.deepEqual(await counts(reader), [0, 1])
+  })
+
+  it('reports no load, no outage and a running clock for a closed member', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const reader = new Collector()
+    observe(coord, new MeterProvider({ readers: [reader] }).getMeter('orders'))
+    await ensemble.until(coord.openSession())
+    assert.deepEqual(await valuesOf(reader, 'opened_sessions'), [1])
+    await ensemble.until(coord.close())
+    const closedAt = Date.now() / 1000
+    assert.deepEqual(await valuesOf(reader, 'opened_sessions'), [0])
+    for (const name of ['info', 'has_leader', 'voters', 'voters_reachable'])
+      assert.deepEqual(await valuesOf(reader, name), [1], name)
+    assert.ok(Number(await valuesOf(reader, 'clock_seconds')) >= closedAt)
   })
 })
