@@ -7,10 +7,18 @@ import { HttpError } from './http-error.ts'
 const bytesMax = 6 * 2 ** 20 + 4096
 
 export async function bodyOf(request: IncomingMessage): Promise<Readonly<Record<string, unknown>>> {
-  const { body: parsed } = request as { readonly body?: unknown }
-  const body = isText(parsed) ? parseJson(parsed.toString()) : (parsed ?? parseJson(await read(request)))
+  const body = await parsedBodyOf(request)
   if (!isObject(body)) throw new HttpError(400, 'the request body must be a JSON object')
   return body
+}
+
+async function parsedBodyOf(request: IncomingMessage): Promise<unknown> {
+  const { body } = request as { readonly body?: unknown }
+  if (isText(body)) return parseJson(body.toString())
+  // The parsers of Express 4 set an empty object even if they skip the request.
+  const isSkipped = request.readable && !request.readableDidRead && isObject(body) && Object.keys(body).length === 0
+  if (isSkipped) return parseJson((await read(request)) || '{}')
+  return body ?? parseJson(await read(request))
 }
 
 const isText = (body: unknown): body is string | Buffer => typeof body === 'string' || Buffer.isBuffer(body)
