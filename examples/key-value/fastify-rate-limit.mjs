@@ -1,10 +1,21 @@
 // An adapter for @fastify/rate-limit 11. See README.md.
 export function rateLimitStore(coord) {
   const hits = coord.keyValue('fastify-rate-limit')
+  const limiters = new Map()
+
+  function prefixOf({ routeInfo, max, timeWindow }) {
+    if (routeInfo === undefined) return ''
+    if (routeInfo.url !== undefined) return `${routeInfo.method} ${routeInfo.url} `
+    // app.rateLimit() and app.createRateLimit() name no route, so their settings and their order identify them.
+    const settings = [max, timeWindow].map((value) => (typeof value === 'function' ? 'dynamic' : value)).join('/')
+    limiters.set(settings, (limiters.get(settings) ?? 0) + 1)
+    return `${settings} ${limiters.get(settings)} `
+  }
+
   return class Store {
-    constructor({ continueExceeding, routeInfo }) {
-      this.continueExceeding = continueExceeding
-      this.prefix = routeInfo === undefined ? '' : `${routeInfo.method} ${routeInfo.url} `
+    constructor(options) {
+      this.continueExceeding = options.continueExceeding
+      this.prefix = prefixOf(options)
     }
 
     async count(key, timeWindow, max) {

@@ -209,6 +209,23 @@ describe('the adapters in examples/key-value', () => {
       await Promise.all([one.close(), two.close()])
     }))
 
+  it('keep the limiters of app.rateLimit() apart, as the default store does', () =>
+    onStage(async ({ a, b }) => {
+      const limits = { '/search': 100, '/login': 2, '/signup': 2, '/reset': () => 2 }
+      const start = async (options: object): Promise<Untyped> => {
+        const app = lib.fastify()
+        await app.register(lib.rateLimit, { global: false, ...options })
+        for (const [url, max] of Object.entries(limits))
+          app.get(url, { preHandler: app.rateLimit({ max, timeWindow: 600_000 }) }, () => 'ok')
+        return app
+      }
+      const [one, two] = [await start({ store: lib.rateLimitStore(a) }), await start({ store: lib.rateLimitStore(b) })]
+      const plain = await start({})
+      for (const url of Object.keys(limits))
+        assert.deepEqual(await statuses(url, one, two, one), await statuses(url, plain, plain, plain), url)
+      await Promise.all([one.close(), two.close(), plain.close()])
+    }))
+
   it('share a limit and its block with the NestJS throttler', () =>
     onStage(async ({ a, b, sleep }) => {
       class Home {
