@@ -1,8 +1,8 @@
 /**
  * Runs node-cron's distributed tasks on an ensemble: when several processes schedule a task with the same name, only
- * one process executes each scheduled run. Install the coordinator globally with
- * `cron.setRunCoordinator(runCoordinator(coord))`, or per task with the options `runCoordinator`, `distributed: true`
- * and `name`.
+ * one process executes each scheduled run. Every such task needs the options `name` and `distributed: true`, or
+ * node-cron runs it in every process. Install the coordinator with `cron.setRunCoordinator(runCoordinator(coord))`, or
+ * with a task's `runCoordinator` option.
  *
  * Without a quorum no process can claim a run, and node-cron skips that run. As an alternative, `coord.schedule` needs
  * no other scheduler, tracks missed runs and gives the job a fencing token.

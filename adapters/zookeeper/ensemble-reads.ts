@@ -12,6 +12,7 @@ import type {
 import { aclFromWire } from './acl.ts'
 import { zkErrors } from './protocol.ts'
 import { errorOf, failed, outcome, statFromWire } from './results.ts'
+import type { ServerWatches } from './server-watches.ts'
 import type { SendRequest } from './wire-connection.ts'
 
 /** Performs one read operation. `hasWatch` reports whether the session has registered a given watch. */
@@ -19,12 +20,13 @@ export async function performRead(
   send: SendRequest,
   read: ReadOperation,
   hasWatch: (kind: WatchKind, path: string) => boolean,
+  watches: ServerWatches,
 ): Promise<CallResult> {
   switch (read.type) {
     case 'exists':
     case 'getData':
     case 'getChildren':
-      return readNode(send, read, read.watch)
+      return readNode(send, read, read.watch && !watches.covers(read.type, read.path))
     case 'multiRead':
       return {
         type: 'reads',
@@ -42,23 +44,25 @@ export async function performRead(
       return outcome(send, 'getEphemerals', read, ({ paths }) => ({ type: 'paths', paths: [...paths].sort() }))
     case 'whoAmI':
       return outcome(send, 'whoAmI', undefined, ({ identities }) => ({ type: 'identities', identities }))
-    case 'addWatch': {
-      const mode = read.kind === 'persistent' ? 0 : 1
-      return outcome(send, 'addWatch', { path: read.path, mode }, () => ({ type: 'done' }))
-    }
+    case 'addWatch':
+      return watches.add(send, read.path, read.kind)
     case 'checkWatches':
     case 'removeWatches': {
       const { type, path, kinds } = read
       if (!kinds.some((kind) => hasWatch(kind, path))) return failed('COORD_NO_WATCHER', undefined, path)
+      if (type === 'checkWatches') return { type: 'done' }
       // ZooKeeper cannot remove a persistent watch without also removing all other watches on the path. So send
       // `removeWatches` only when no other watch remains on the path. Until then, the server keeps sending events for
       // the removed watches, and the client ignores them.
-      const isLast = !watchKinds.some((kind) => !kinds.includes(kind) && hasWatch(kind, path))
-      if (type === 'removeWatches' && isLast) await send('removeWatches', { path, type: 3 })
+      const remaining = watchKinds.filter((kind) => !kinds.includes(kind) && hasWatch(kind, path))
+      if (remaining.length === 0) await watches.removeAll(send, path)
+      else if (kinds.includes('persistent-recursive') && remaining.includes('persistent'))
+        await watches.set(send, path, 'persistent')
       return { type: 'done' }
     }
     case 'resumeWatches':
       await setWatches(send, read.seen, read.watched)
+      watches.onRestored(read.watched)
       return { type: 'done' }
     case 'getValues':
       return failed('COORD_UNIMPLEMENTED', 'ZooKeeper does not support key-value stores')

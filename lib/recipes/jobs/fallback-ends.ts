@@ -35,18 +35,24 @@ export class JobEnds {
   }
 
   /**
-   * Atomically deletes the job and creates a TTL node with `data` under `parent`. Resolves with `changed` if the job
+   * Atomically deletes the job and creates a node with `data` under `parent`. Resolves with `changed` if the job
    * was replaced or cancelled, or with the error if the ensemble rejects the new node.
    */
   async move(
     parent: string,
     name: string,
     data: Uint8Array,
-    ttlMs: number,
+    ttlMs: number | undefined,
   ): Promise<'done' | 'changed' | { readonly error: unknown }> {
     const path = below(parent, name)
     const removal = this.#removal
-    const creation = { type: 'create', path, data, mode: 'persistent-ttl', ttlMs } as const
+    const creation = {
+      type: 'create',
+      path,
+      data,
+      mode: ttlMs === undefined ? 'persistent' : 'persistent-ttl',
+      ttlMs,
+    } as const
     for (let isOther = false, waits = 0; ; ) {
       // Replace the node left by a previous job with the same id.
       const clearing = isOther ? [{ type: 'delete', path } as const] : []

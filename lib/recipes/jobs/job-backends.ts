@@ -1,6 +1,7 @@
 /** Writes the outcome of a run: as a report to the dispatcher or, where there is none, with transactions. */
 
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { hasCode } from '../../base/errors.ts'
 import { type FailureRecord, failedKeptMs } from '../../core/jobs/outcome-records.ts'
 import type { ReportTarget, WorkerReport } from '../../core/jobs/reports.ts'
 import type { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
@@ -101,7 +102,7 @@ export class DispatcherBackend implements JobBackend {
 }
 
 export function createFallbackBackend(
-  { context, paths, unreadable }: BackendSettings,
+  { context, paths, unreadable, unrecorded }: BackendSettings,
   { session, worker, name, token }: AssignedJob,
   loaded: LoadedJob | undefined,
 ): JobBackend {
@@ -111,7 +112,12 @@ export function createFallbackBackend(
   return {
     finish: (result, keptMs) => ends.finish(paths.ended, name, result, keptMs, (error) => unreadable.warn(error)),
     async fail(failed) {
-      const moved = await ends.move(paths.failed, name, withRecord({ ...record, failed }, value), failedKeptMs)
+      const data = withRecord({ ...record, failed }, value)
+      let moved = await ends.move(paths.failed, name, data, failedKeptMs)
+      // ZooKeeper has no TTL nodes by default. The dead letter then stays until it is retried or cancelled.
+      if (typeof moved === 'object' && hasCode(moved.error, 'COORD_UNIMPLEMENTED'))
+        moved = await ends.move(paths.failed, name, data, undefined)
+      if (typeof moved === 'object') unrecorded.warn(moved.error)
       return moved === 'done' ? 'unconfirmed' : 'rejected'
     },
     putBack: (run) => ends.putBack(run && toJson(run)),

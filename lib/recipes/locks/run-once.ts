@@ -66,6 +66,8 @@ export async function runOnce(
     // Check again under the lock. This read cannot be stale: the local replica has applied the previous holder's
     // release, and therefore all of that holder's earlier writes.
     if (await isDone()) return false
+    if (keptMs !== undefined && context.session.level === 0)
+      await waitWithin(context, 'runOnce', remaining(), (signal) => requireTtlNodes(context, lock, signal))
     // The read outlasts the loss of the session, after which another process may be running its function.
     if (!lock.held) return 'lost'
     hasRun = true
@@ -108,6 +110,18 @@ function doneBy(
     return { by: typeof token === 'string' ? token : '' }
   }
   return watchUntil(context, check, signal).then(({ by }) => by)
+}
+
+/**
+ * Rejects if ZooKeeper has no TTL nodes, because the function would then run in every call. The probe creates nothing:
+ * the server checks the mode first, and then finds that the lock's ephemeral node cannot have children.
+ */
+async function requireTtlNodes(context: RecipeContext, lock: Lock, signal: AbortSignal | undefined): Promise<void> {
+  try {
+    await context.session.create(`${lock.absolute}/ttl`, undefined, { mode: 'persistent-ttl', ttlMs: 1, signal })
+  } catch (error) {
+    if (hasCode(error, 'COORD_UNIMPLEMENTED') || signal?.aborted === true) throw error
+  }
 }
 
 /** Creates the `done` node. Resolves with whether this holder created it. Rejects if the lock was lost first. */

@@ -43,6 +43,8 @@ export interface ServerOptions {
   readonly reapIntervalMs?: number
   /** The longest session timeout that servers grant, 10 s by default. Their quorum survives stalls of half this time. */
   readonly sessionTimeoutMaxMs?: number
+  /** The server's only `-D` arguments. By default, tests enable TTL nodes, hard quotas and a superuser. */
+  readonly properties?: readonly string[]
   /** The initial data, in ZooKeeper's snapshot format. */
   readonly snapshot?: Uint8Array
 }
@@ -80,7 +82,7 @@ function run(
   index: number,
   ports: readonly number[],
   size: number,
-  { reapIntervalMs = 3_600_000, sessionTimeoutMaxMs = 10_000, snapshot }: ServerOptions,
+  { reapIntervalMs = 3_600_000, sessionTimeoutMaxMs = 10_000, snapshot, properties: given }: ServerOptions,
 ): ChildProcess {
   const home = join(folder, String(index + 1))
   mkdirSync(join(home, 'data', 'version-2'), { recursive: true })
@@ -106,7 +108,7 @@ function run(
   const main =
     size === 1 ? 'org.apache.zookeeper.server.ZooKeeperServerMain' : 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
   const flags = ['extendedTypesEnabled=true', 'enforceQuota=true', 'forceSync=no']
-  const properties = [
+  const properties = given ?? [
     ...flags.map((flag) => `-Dzookeeper.${flag}`),
     `-Dzookeeper.DigestAuthenticationProvider.superDigest=${superDigest}`,
     `-Dznode.container.checkIntervalMs=${reapIntervalMs}`,

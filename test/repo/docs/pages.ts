@@ -1,4 +1,5 @@
 /** The pages of the documentation. */
+import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -32,3 +33,12 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   )
   .filter((name) => name.endsWith('.md') && existsSync(join(root, name)))
 export const textOf = (page: string): string => readFileSync(join(root, page), 'utf8')
+
+/** Returns a code block of the section with this heading. `index` counts the section's blocks from 0. */
+export function snippetOf(page: string, heading: string, index = 0): string {
+  const section = textOf(page)
+    .split(/^##+ /m)
+    .find((text) => text.startsWith(`${heading}\n`))
+  const blocks = [...(section ?? '').matchAll(/^```\w[^\n]*\n(.*?)^```$/gms)]
+  return blocks[index]?.[1] ?? assert.fail(`${page} has no code block ${index} below "${heading}"`)
+}
