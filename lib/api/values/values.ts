@@ -11,7 +11,7 @@ import { bytesForValues } from './size-limits.ts'
 export interface ValueCodec<V> {
   /** The encoding's name, used in error messages. */
   readonly name: string
-  /** Converts a value to bytes. */
+  /** Converts a value to bytes. The bytes are copied, so the codec may reuse its buffer. */
   encode(value: V): Uint8Array
   /** Converts bytes to a value. Must throw if the bytes are not valid in this encoding. */
   decode(bytes: Uint8Array): V
@@ -109,13 +109,36 @@ export function ownNameOf<V>(codec: ValueCodec<V>): string {
 /** Codecs whose decoded values never alias the input bytes. */
 const copyingCodecs: ReadonlySet<ValueCodec<unknown>> = new Set([codecs.utf8, codecs.json, codecs.cbor])
 
+const isByte = (item: unknown): boolean => typeof item === 'number' && item >= -128 && item <= 255 && item % 1 === 0
+
+/** Whether `value` is an array or typed array of signed or unsigned bytes. */
+const isByteList = (value: unknown): boolean =>
+  isBytes(value) ||
+  ((Array.isArray(value) || (ArrayBuffer.isView(value) && 'length' in value)) && (value as unknown[]).every(isByte))
+
+/** Wraps a custom codec, to check its output and to copy it before the codec can reuse its buffer. */
+function checkedCodec(codec: ValueCodec<unknown>): ValueCodec<unknown> {
+  return {
+    name: codec.name,
+    encode: (value) => {
+      const bytes = codec.encode(value)
+      if (isByteList(bytes)) return copyOf(bytes)
+      // A codec in JavaScript can store a node without data in this way.
+      if (bytes === undefined) return bytes
+      const hint = typeof bytes === 'string' ? ": convert it with new TextEncoder().encode(text), or use 'json'" : ''
+      throw new TypeError(`valueEncoding.encode must return a Uint8Array, not ${kindOf(bytes)}${hint}`)
+    },
+    decode: (bytes) => codec.decode(bytes),
+  }
+}
+
 /** Returns the codec for an encoding. Throws a TypeError if the encoding is invalid. */
 export function codecOf(encoding: ValueEncoding | undefined): ValueCodec<unknown> {
   if (encoding === undefined) return codecs.view
   if (typeof encoding === 'string' && Object.hasOwn(codecs, encoding)) return codecs[encoding]
   const isCodec =
     typeof encoding === 'object' && typeof encoding?.encode === 'function' && typeof encoding.decode === 'function'
-  if (isCodec) return encoding
+  if (isCodec) return ownNameOf(encoding) === '' ? checkedCodec(encoding) : encoding
   throw new TypeError(
     `valueEncoding must be 'view', 'buffer', 'utf8', 'json', 'cbor' or { name, encode, decode }, not ${textOf(encoding)}`,
   )
