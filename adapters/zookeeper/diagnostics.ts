@@ -132,6 +132,8 @@ const commands: readonly AdminCommand[] = [
  * contains an unknown word.
  */
 export function adminCommandsFor(words: readonly string[] = harmlessWords): readonly AdminCommand[] {
+  if (!Array.isArray(words))
+    throw new TypeError(`fourLetterWords must be an array of words from ${allWords.join(', ')}`)
   const unknown = words.find((word) => !allWords.includes(word))
   if (unknown !== undefined) throw new TypeError(`fourLetterWords may name ${allWords.join(', ')}, not ${unknown}`)
   return commands.filter(({ names }) => names.every((name) => words.includes(name) || !allWords.includes(name)))
