@@ -53,7 +53,7 @@ const validName = /^(?=.{1,253}$)[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z
  * @example
  * const coord = await joinEnsemble({
  *   listen: { port: 7400, host: process.env.POD_IP },
- *   secret: process.env.COORD_SECRET,
+ *   secret: process.env.COORD_SECRET?.split(','),
  *   bootstrap: kubernetesLease('orders'),
  * })
  */
