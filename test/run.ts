@@ -20,6 +20,7 @@ const groups: Readonly<Record<string, number>> = {
   repo: 2,
   simulation: 2,
   integration: 2,
+  modes: 1,
   interop: 1,
   package: 1,
 }

@@ -107,7 +107,8 @@ add('Coord', (_, coord) => coord, {
 })
 add('Session', (client) => client.openSession({ timeoutMs: 600_000 }), {
   close,
-  openStream: (session) => session.openStream({ path: '/', depth: 0 } as never, nothing as never),
+  openStream: (session) =>
+    session.openStream({ path: '/', recursive: false, includeData: false } as never, nothing as never),
 })
 add('Transaction', (client) => client.transaction().create('/a'), { commit: (transaction) => transaction.commit() })
 add('Watch', (client) => client.watch('/a'), {

@@ -26,6 +26,21 @@ async function outcomes(client: Client<string>, until: <T>(promise: Promise<T>) 
   return found
 }
 
+describe('an argument of the wrong type', () => {
+  it('is converted if it is a flag of watch(), and otherwise fails alone', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1 })
+    const remote = fleet.connect<string>({ valueEncoding: 'utf8' })
+    const { client } = remote
+    await fleet.until(client.create('/a/b', 'text', { parents: true }))
+    const watch = client.watch('/a', { recursive: 'true', includeData: 1 } as never)
+    await fleet.until(watch.next())
+    assert.equal(Object((await fleet.until(watch.next())).value).data, 'text')
+    await assert.rejects(fleet.until(client.multiRead(Array(1))), { code: 'COORD_BAD_ARGUMENTS', notApplied: true })
+    await fleet.until(client.create('/next'))
+    assert.equal(remote.dials, 1)
+  })
+})
+
 describe('a very large argument', () => {
   it('has the same outcome remotely as locally, and does not break the connection', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })

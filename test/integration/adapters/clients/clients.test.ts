@@ -136,6 +136,18 @@ describe('connect', () => {
     await client.close()
   })
 
+  it('names a token that is too long for the handshake', () =>
+    served({}, async (address) => {
+      const longest = 'x'.repeat(16_384)
+      await using client = await connect(address, { token: longest })
+      assert.equal(client.state, 'connected')
+      const message = /token must have at most 16384 characters, not 16385/
+      await assert.rejects(connect(address, { token: `${longest}x` }), { name: 'RangeError', message })
+      await rejectsWithCause({ code: 'COORD_TIMEOUT', message }, (connectTimeoutMs) =>
+        connect(address, { token: () => `${longest}x`, connectTimeoutMs }),
+      )
+    }))
+
   it('retries when the token function throws, and reports the error on timeout', () =>
     served({}, async (address) => {
       let count = 0
