@@ -5,6 +5,7 @@
  */
 import { EventEmitter } from 'node:events'
 import { inContext } from '../../system/ambient.ts'
+import { emitWarning } from '../../system/warnings.ts'
 import { inEmittedTrace } from '../trace-context.ts'
 
 type Listener = ((...args: unknown[]) => unknown) & { listener?: Listener }
@@ -15,9 +16,28 @@ type Listener = ((...args: unknown[]) => unknown) & { listener?: Listener }
  */
 const listenersMax = 1000
 
+/** Events for which Node.js itself adds listeners, as `events.once` does for `error`. */
+const nodeEvents = ['error', 'newListener', 'removeListener']
+
+/** The events of each emitter that has not warned yet. */
+const eventsOf = new WeakMap<object, readonly string[]>()
+
+/** TypeScript does not reject an unknown event with every version of `@types/node`. */
+function warnOfUnknownEvent(emitter: object, event: string | symbol): void {
+  const events = eventsOf.get(emitter)
+  if (events === undefined || typeof event !== 'string' || events.includes(event) || nodeEvents.includes(event)) return
+  eventsOf.delete(emitter)
+  emitWarning(
+    'COORD_WARN_UNKNOWN_EVENT',
+    `a listener was added for '${event}', but the library emits only these events on that object: ${events.join(', ')}`,
+  )
+}
+
 export class Emitter<E extends Record<keyof E, unknown[]>> extends EventEmitter<E> {
-  constructor() {
+  /** The first listener for an event that is not in `events` causes a warning. */
+  constructor(events?: readonly string[]) {
     super()
+    if (events !== undefined) eventsOf.set(this, events)
     this.setMaxListeners(listenersMax)
   }
 }
@@ -30,6 +50,7 @@ function registering(method: 'addListener' | 'prependListener', isOnce: boolean)
   return function (this: EventEmitter, event: string | symbol, original: Listener): EventEmitter {
     // Let Node.js throw its usual error for an invalid listener.
     if (typeof original !== 'function') return register.call(this, event, original)
+    warnOfUnknownEvent(this, event)
     const once: Listener = (...args) => {
       this.removeListener(event, listener)
       return Reflect.apply(original, this, args)

@@ -146,7 +146,7 @@ export class Watch<V = AnyValue> implements AsyncIterableIterator<StreamedEvent<
    * the value as the `from` option of a new watch.
    *
    * The position also advances while the stream is idle. Without `from`, it is 0 until the first `synced` event. All
-   * events of a `multi` transaction share one zxid, so more events with the current zxid may still follow.
+   * events of one transaction, such as a `multi`, an expiry or a session's end, share one zxid, so more may follow.
    */
   get zxid(): bigint {
     return this.#zxid

@@ -20,12 +20,13 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   extends Emitter<E>
   implements AsyncDisposable
 {
+  /** @internal */
   protected readonly context: RecipeContext<V>
   #disown: (() => void) | undefined
   #closing: Promise<void> | undefined
 
-  constructor(context: RecipeContext<V>) {
-    super()
+  constructor(context: RecipeContext<V>, events?: readonly string[]) {
+    super(events)
     this.context = context
   }
 
