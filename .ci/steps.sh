@@ -112,6 +112,7 @@ steps_of() {
     modes)
       simulated env MEMBER=remote $in_process --group simulation --jobs 1
       simulated env MEMBER=thread $in_process --jobs 1
+      real_time $tests --group modes
       ;;
     integration)
       needs openssl gcc libc6-dev procps util-linux
@@ -136,7 +137,7 @@ steps_of() {
       real_time npm run test:interop -- systems/
       ;;
     ecosystem)
-      needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium
+      needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium postgresql mariadb-server-core
       real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/ \
         --skip bullmq.test --skip redlock.test --skip rate-limiter-flexible.test
       ;;
