@@ -7,11 +7,9 @@ import { execFile, spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
-import { joinEnsemble } from '../../../lib/index.ts'
 import { GatewayFleet } from './fleet.ts'
+import { curatorClassPath } from './lock-peers.ts'
 
 const run = promisify(execFile)
 
@@ -36,36 +34,12 @@ describe('third-party ZooKeeper clients', () => {
     await perform('/usr/bin/python3', ['test/interop/zookeeper-clients/kazoo-client.py'])
   })
 
-  it('kazoo locks and embedded-coord locks exclude each other', async () => {
-    need('/usr/bin/python3', ['-c', 'import kazoo'], 'python3-kazoo')
-    await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
-    const gateway = await serveZooKeeper(coord, { port: 0 })
-    await coord.create('/sum', '0')
-    const rounds = 30
-    const theirs = run('/usr/bin/python3', [
-      'test/interop/zookeeper-clients/kazoo-lock.py',
-      `127.0.0.1:${gateway.port}`,
-      `${rounds}`,
-    ])
-    for (let round = 0; round < rounds; round += 1) {
-      const lock = await coord.lock('/lock')
-      const { data } = await coord.getData('/sum')
-      await sleep(5)
-      await coord.setData('/sum', `${Number(data) + 1}`)
-      await lock.release()
-    }
-    await theirs
-    assert.equal((await coord.getData('/sum')).data, `${2 * rounds}`)
-  })
-
   it('Curator works against the gateway and survives a member failure', async () => {
-    const jars = ['curator-recipes', 'curator-framework', 'curator-client', 'zookeeper', 'guava', 'slf4j-api']
-    const classPath = jars.map((jar) => `/usr/share/java/${jar}.jar`).join(':')
     const packages = 'default-jdk-headless libcurator-recipes-java libzookeeper-java'
     need('javac', ['-version'], packages)
     if (!existsSync('/usr/share/java/curator-recipes.jar'))
       throw new Error(`this test needs: apt-get install -y ${packages}`)
-    await perform('java', ['-cp', classPath, 'test/interop/zookeeper-clients/CuratorClient.java'])
+    await perform('java', ['-cp', curatorClassPath, 'test/interop/zookeeper-clients/CuratorClient.java'])
   })
 
   it('zkCli.sh commands work against the gateway', async () => {

@@ -5,18 +5,15 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { snippetOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installExample, installPacked } from '../../support/install.ts'
 import { until } from '../../support/until.ts'
 import { allRuntimes, binaryOf, type Runtime } from '../runtimes/runtimes.ts'
 import { Server } from '../tarball/scripts.ts'
 
-const guide = readFileSync('docs/guides/frameworks.md', 'utf8')
-const section = guide.slice(guide.indexOf('## Development servers'))
-const [reloadSnippet, nitroSnippet] = [...section.matchAll(/```js\n(.*?)```/gs)].map(([, code]) => code) as [
-  string,
-  string,
-]
+const reloadSnippet = snippetOf('docs/guides/frameworks.md', 'Development servers')
+const nitroSnippet = snippetOf('docs/guides/frameworks.md', 'Development servers', 1)
 
 /** An application under a development server. */
 class Project implements AsyncDisposable {

@@ -2,18 +2,14 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, cpSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { textOf } from '../../repo/docs/pages.ts'
+import { snippetOf } from '../../repo/docs/pages.ts'
 import { stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { npm } from '../../support/install.ts'
 import { Project } from './project.ts'
 import { allRuntimes, binaryOf } from './runtimes.ts'
 
-/** Returns the first code block below a heading. */
-function blockOf(guide: string, heading: string): string {
-  const section = textOf(`docs/guides/${guide}.md`).split(`\n## ${heading}\n`)[1] ?? ''
-  return /^```\w+\n(.*?)^```$/ms.exec(section)?.[1] ?? assert.fail(`no code below "${heading}"`)
-}
+const blockOf = (guide: string, heading: string): string => snippetOf(`docs/guides/${guide}.md`, heading)
 
 const newest = (prefix: string): string =>
   binaryOf(allRuntimes.findLast(({ name }) => name.startsWith(prefix)) ?? assert.fail(prefix))
