@@ -73,6 +73,17 @@ for (const release of [undefined, '0.8.0'] as const)
       assert.equal(await add('/n'), 1)
     })
 
+    test('succeeds as the first call of a process that was frozen beyond its session', async ({
+      fleet,
+      remote,
+      add,
+    }) => {
+      await add('/n')
+      remote.process.pause(60_000, 'input')
+      await fleet.advance(59_999)
+      assert.equal(await add('/n'), 2)
+    })
+
     test('leaves at most one add unknown in an outage', async ({ fleet, remote }) => {
       const adds = Array.from({ length: 50 }, () => remote.client.counter('/n').add())
       const settled = Promise.allSettled(adds)
