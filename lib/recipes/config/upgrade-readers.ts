@@ -1,5 +1,5 @@
 /**
- * Serves only the rolling upgrade from 0.8.0, and `compatibleWith`. Members before 0.9.0 cannot redact a revision or
+ * Permanent, because `compatibleWith` can admit members of 0.8.0. Members before 0.9.0 cannot redact a revision or
  * rollout, and their caches fail on one that they may not read. So while they may run, the root's readers may read it.
  * Nothing else uses `isLevelRising`.
  */
