@@ -20,7 +20,7 @@ export interface StoredRevision extends Author {
   readonly deleted?: boolean | undefined
   /** True if that deletion also deleted descendants, which the record does not retain. */
   readonly recursive?: boolean | undefined
-  /** The masked ACLs that the keys had, unless all of them equal the ACL of the record's node. */
+  /** The masked ACLs that the keys had, unless all of them grant the same as the ACL of the record's node. */
   readonly acls?: ReadonlyMap<string, readonly AclEntry[]> | undefined
 }
 

@@ -226,6 +226,40 @@ describe('a copy of a configuration value', () => {
     assert.deepEqual((await (await sessionOf('guest')).treeCache('/c')).entries(), [['key', 2]])
   })
 
+  const reader = (id: string) => ({ scheme: 'ip', id, permissions: 'r' })
+  const [former, next] = [reader('192.0.2.1'), reader('192.0.2.2')]
+
+  for (const [publisher, permissions] of [
+    ['deploy', 'cdrwa'],
+    ['owner', 'rwcda'],
+  ] as const)
+    for (const isChanged of [false, true])
+      it(`is restored with its revision's ${isChanged ? 'new' : 'unchanged'} ACL if ${publisher} has published with one ACL`, async () => {
+        const acl = [entry('owner', permissions), entry('deploy', 'cdrw'), former]
+        const tree = await (await sessionOf(publisher)).treeCache('/c', { acl })
+        await tree.publish({ a: 1, b: 1 })
+        const expected = (await aclAt('/c/a')).with(2, isChanged ? next : former)
+        await tree.publish({ a: undefined, b: undefined })
+        if (isChanged) await coord.setAcl('/c/.history/r-0000000001', expected)
+        await tree.rollback(1)
+        assert.deepEqual([await aclAt('/c/a'), await aclAt('/c/b')], [expected, expected])
+      })
+
+  for (const [title, other, acl] of [
+    ['another secret', ownerOnly, undefined],
+    ['a public key', OPEN_ACL, undefined],
+    ['a narrower acl option', [...ownerOnly, former], ownerOnly],
+  ] as const)
+    it(`keeps its own readers beside ${title}, although the revision's ACL has changed`, async () => {
+      await coord.create('/c/a', 1, { acl: [...ownerOnly, former] })
+      await coord.create('/c/b', 1, { acl: other })
+      const tree = await coord.treeCache('/c', { acl })
+      await tree.publish({ a: undefined, b: undefined })
+      await coord.setAcl('/c/.history/r-0000000000', [...ownerOnly, next])
+      await tree.rollback(0)
+      assert.deepEqual([await aclAt('/c/a'), await aclAt('/c/b')], [[...ownerOnly, former], other])
+    })
+
   it('keeps the ACL that the application has set since', async () => {
     await coord.create('/c/opened', 1, { acl: ownerOnly })
     await coord.create('/c/closed', 1)
