@@ -21,6 +21,7 @@ import type { HandleOptions } from '../common/options.ts'
 import { absolutePath } from '../common/paths.ts'
 import { contextAt } from '../common/shared-ancestors.ts'
 import { type AnyRecipeTarget, contextOf } from '../common/target.ts'
+import { Burst } from './burst.ts'
 import { exclusive, shared, type WaiterKind } from './contenders.ts'
 import { confirmAcquired, Lock } from './held.ts'
 import { timeoutError, waitForHolders } from './wait-diagnostics.ts'
@@ -63,7 +64,10 @@ export async function lock(
   try {
     return await heldInTime(context, path, options, {
       now: () => tryLock(target, path, { shared, signal: callerSignal, acl }),
-      wait: async (signal) => new Lock(context, await enqueue(context, parent, signal, kindOf(options))),
+      wait: async (signal) => {
+        Burst.of(context.session).addLock()
+        return new Lock(context, await enqueue(context, parent, signal, kindOf(options)))
+      },
     })
   } finally {
     if (timeoutMs !== 0) context.noteLockWait?.(context.clock.now() - since)

@@ -1,0 +1,157 @@
+/**
+ * Chooses the route of a semaphore's `acquire` call: a lease at once, or the wait queue. The choice affects only
+ * fairness and speed, because semaphore.ts validates the leases of every route.
+ *
+ * Invariant: the calls of one session that find no room enqueue in the order of the calls.
+ */
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { abortError, throwIfAborted, whenAborted } from '../../system/aborts.ts'
+import { inContext } from '../../system/ambient.ts'
+import { Shared } from '../common/shared.ts'
+import { Burst, type BurstCall } from './burst.ts'
+import type { Lock } from './held.ts'
+import { longQueueMin } from './wait-queue-order.ts'
+
+/**
+ * A semaphore is roomy if it has this many permits for each call of a burst. Beside a lock, its calls deadlock only if
+ * that many later waiters for the lock take all permits during one attempt.
+ */
+const roomyPermitsMin = 16
+
+/** The permits that a session needs on one path, up to the end of a burst. */
+export interface Demand {
+  readonly burst: Burst
+  /** The numbers of the earlier calls that had and had not enqueued when the burst began. */
+  readonly queued: number
+  readonly unqueued: number
+  /** The number of the burst's own calls. */
+  size: number
+}
+
+interface LeaseRequest {
+  readonly permits: number
+  readonly signal: AbortSignal | undefined
+  /** `isFirst` is set if the session has no other unfinished call on the path. */
+  readonly takeAtOnce: (demand: Demand, isFirst: boolean) => Promise<Lock | undefined>
+  /** Calls `onFirst` when the waiter becomes first, with whether there are more waiters than free permits. */
+  readonly enqueue: (onFirst: (isContended: boolean) => void) => Promise<Lock>
+}
+
+/** A session's unfinished calls on one path. */
+class SessionCalls {
+  count = 0
+  /** Whether calls enqueue without trying first. It outlasts the calls, because contention usually does. */
+  mustEnqueue = false
+  latest: Demand | undefined
+  #queued = 0
+
+  noteStarted(burst: Burst): Demand {
+    if (this.latest?.burst !== burst)
+      this.latest = { burst, queued: this.#queued, unqueued: this.count - this.#queued, size: 0 }
+    this.latest.size += 1
+    this.count += 1
+    return this.latest
+  }
+
+  noteQueued(): void {
+    this.#queued += 1
+    this.mustEnqueue = true
+  }
+
+  noteContention(isContended: boolean): void {
+    this.mustEnqueue = isContended
+  }
+
+  noteEnded(wasQueued: boolean, isConnected: boolean): void {
+    this.count -= 1
+    if (wasQueued) this.#queued -= 1
+    if (this.count > 0) return
+    // This object may stay cached, and the burst's promise would then leak the memory of its caller's async context.
+    this.latest = undefined
+    // A wait that ends in an outage says nothing about contention.
+    if (!isConnected) this.mustEnqueue = false
+  }
+}
+
+const sessionCalls = new Shared<RecipeSession, SessionCalls>(({ mustEnqueue }) => mustEnqueue)
+
+export const isAcquiring = (session: RecipeSession, path: string): boolean =>
+  (sessionCalls.find(session, path)?.count ?? 0) > 0
+
+export async function acquireLease(context: RecipeContext, path: string, request: LeaseRequest): Promise<Lock> {
+  throwIfAborted(request.signal)
+  const { value: calls, leave } = sessionCalls.enter(context.session, path, () => new SessionCalls())
+  const [burst, previous] = [Burst.of(context.session), calls.latest?.burst]
+  const call = new AcquireCall(calls, calls.noteStarted(burst), request)
+  try {
+    burst.add(call, previous)
+    return await call.result
+  } finally {
+    calls.noteEnded(call.state === 'queued', context.state === 'connected')
+    leave()
+  }
+}
+
+class AcquireCall implements BurstCall {
+  /** A call leaves `undecided` once, when its burst is decided or its signal aborts. */
+  state: 'undecided' | 'skipped' | 'queued' | 'aborted' = 'undecided'
+  readonly attempt: Promise<Lock | undefined> | undefined
+  readonly isRoomy: boolean
+  readonly result: Promise<Lock>
+  readonly #calls: SessionCalls
+  readonly #enqueue: LeaseRequest['enqueue']
+  readonly #unsubscribe: () => void
+  #resolve: (lease: Lock | Promise<Lock>) => void = () => {}
+  #lease: Lock | undefined
+
+  constructor(calls: SessionCalls, demand: Demand, { permits, signal, takeAtOnce, enqueue }: LeaseRequest) {
+    this.#calls = calls
+    this.#enqueue = inContext(enqueue)
+    this.isRoomy = permits >= roomyPermitsMin * demand.size
+    this.result = new Promise((resolve) => {
+      this.#resolve = resolve
+    })
+    // Many concurrent calls enqueue, which needs fewer outstanding requests.
+    if (demand.burst.isTrying && !calls.mustEnqueue && calls.count <= Math.min(permits, longQueueMin))
+      this.attempt = takeAtOnce(demand, calls.count === 1).then(
+        (lease) => (this.#lease = lease),
+        // After an error, enqueue: the wait queue outlasts an outage, and meets any lasting error again.
+        () => undefined,
+      )
+    this.#unsubscribe = whenAborted(signal, () => this.#resolve(this.#abort(signal as AbortSignal)))
+  }
+
+  get mustJoin(): boolean {
+    return this.state === 'undecided' && (this.#lease === undefined || this.#calls.mustEnqueue)
+  }
+
+  noteNoRoom(): void {
+    if (this.attempt !== undefined) this.#calls.noteContention(true)
+  }
+
+  skip(): void {
+    if (this.#enter('skipped')) this.#resolve(this.#lease as Lock)
+  }
+
+  join(): void {
+    if (!this.#enter('queued')) return
+    // The attempt may still be in flight. It never rejects, and neither does a release.
+    void (this.#lease?.release() ?? this.attempt?.then((lease) => lease?.release()))
+    this.#calls.noteQueued()
+    this.#resolve(this.#enqueue((isContended) => this.#calls.noteContention(isContended)))
+  }
+
+  async #abort(signal: AbortSignal): Promise<never> {
+    this.state = 'aborted'
+    // The attempt has the same signal, so it ends at once. A release never rejects.
+    void (await this.attempt)?.release()
+    throw abortError(signal)
+  }
+
+  #enter(state: 'skipped' | 'queued'): boolean {
+    if (this.state !== 'undecided') return false
+    this.state = state
+    this.#unsubscribe()
+    return true
+  }
+}
