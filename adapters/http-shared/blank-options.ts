@@ -12,10 +12,11 @@ export function warnOfBlankHost(option: string, host: string | null | undefined)
   )
 }
 
-export function warnOfBlankCa(call: string, ca: unknown): void {
+/** `optional` is the option that the caller can omit in order to trust the public authorities. */
+export function warnOfBlankCa(call: string, ca: unknown, optional: string = 'tls.ca'): void {
   if (ca !== '') return
   emitWarning(
     'COORD_WARN_BLANK_OPTION',
-    `tls.ca of ${call} is blank, so certificates from every public authority are trusted. Pass your authority's certificate, or omit tls.ca if you intend that`,
+    `tls.ca of ${call} is blank, so certificates from every public authority are trusted. Pass your authority's certificate, or omit ${optional} if you intend that`,
   )
 }

@@ -1,5 +1,6 @@
 /** An empty environment variable never reduces protection silently. */
 import assert from 'node:assert/strict'
+import { createServer } from 'node:http'
 import { type ListenOptions, Server } from 'node:net'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { serveOperatorPage } from 'embedded-coord/adapters/operator'
@@ -68,6 +69,11 @@ describe('a blank option', () => {
     const { port } = await serveZooKeeper(coord, { port: 0 })
     await assert.rejects(connectZooKeeper(`127.0.0.1:${port}`, { tls: { ca: '' }, signal: AbortSignal.abort() }))
     assert.deepEqual(warned, ['tls.ca of serveClients', 'tls.ca of serveZooKeeper', 'tls.ca of connectZooKeeper'])
+  })
+
+  it("tls.ca warns in a member that uses the application's server", async () => {
+    await webSocketTransport({ listen: { server: createServer() }, tls: { key: '', cert: '', ca: '' } }).close()
+    assert.deepEqual(warned, ['tls.ca of this member'])
   })
 
   it('admin starts no endpoint, and neither does false', async () => {
