@@ -32,6 +32,7 @@ import {
   type RateLimitAnswer,
   requireQuorum,
 } from './limit-calls.ts'
+import { isSwitching, untilSwitched } from './switching.ts'
 
 /** Options of `rateLimit`. */
 export interface RateLimitOptions {
@@ -175,6 +176,7 @@ export class RateLimit {
     requireCount('limit', limit, 0)
     const name = encodedName('the rate limit key', key)
     throwIfAborted(signal)
+    if (isSwitching(this.#context)) await untilSwitched(this.#context, signal)
     requireQuorum(this.#context)
     if (!this.#decides) return this.#fallback(limit).use(key, uses, limit, signal)
     const requested = this.#callsOf({ ...this.#kind, uses, limit }).request(name)
@@ -224,6 +226,7 @@ export class RateLimit {
   async giveBack(key = 'all', ...ignored: []): Promise<void> {
     warnOfIgnoredOptions('rateLimit.giveBack', ignored)
     const name = encodedName('the rate limit key', key)
+    if (isSwitching(this.#context)) await untilSwitched(this.#context)
     requireQuorum(this.#context)
     if (!this.#decides) return this.#fallback().giveBack(key)
     // Look up the oldest permits granted to this client. A fixed window skips the lookup, because its permits all
@@ -237,6 +240,7 @@ export class RateLimit {
   async reset(key = 'all', ...ignored: []): Promise<void> {
     warnOfIgnoredOptions('rateLimit.reset', ignored)
     const name = encodedName('the rate limit key', key)
+    if (isSwitching(this.#context)) await untilSwitched(this.#context)
     requireQuorum(this.#context)
     if (!this.#decides) return this.#fallback().reset(key)
     this.#known.kept.delete(this.#grantsKey(name))
@@ -250,6 +254,7 @@ export class RateLimit {
   async status(key = 'all', ...ignored: []): Promise<RateLimitStatus> {
     warnOfIgnoredOptions('rateLimit.status', ignored)
     const name = encodedName('the rate limit key', key)
+    if (isSwitching(this.#context)) await untilSwitched(this.#context)
     requireQuorum(this.#context)
     if (!this.#decides) {
       const status = await this.#fallback().status(key)
