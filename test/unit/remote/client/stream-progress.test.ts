@@ -20,12 +20,12 @@ describe('watch progress notifications on a remote client', () => {
       } as const
       calls.add(unanswered({ kind: 'read', id: stream, read, consistency: 'session' }, 1_000))
     }
-    for (const call of calls.take(true, 0)) answer(call)
+    for (const call of calls.take(() => true, 0)) answer(call)
     const progress = (through: bigint, lagging: number[]): unknown =>
       calls.note({ kind: 'stream', stream: progressStream, events: [], through: through as Zxid, lagging })
     const failOver = (): readonly SessionCall[] => {
       calls.restore(1n as Zxid, 'failover')
-      return calls.take(true, 0)
+      return calls.take(() => true, 0)
     }
     return { answer, progress, failOver }
   }
