@@ -118,8 +118,25 @@ export class LimitOperation {
     if (end === 0) this.#store(key, live, withoutFirst(counting, uses))
     else if (end > this.#now && serial >= serialOf(counting)) {
       const at = this.#request.isFixed ? this.#windowAt(counting) : indexOf(counting, end, this.#roundedTo)
-      this.#store(key, live, without(counting, at, uses))
+      this.#store(key, live, this.#withoutGrant(counting, at, end, uses))
     }
+  }
+
+  /**
+   * Removes a grant's permits, starting at the entry `at`. If the grant's expiry time was rounded up, that entry may
+   * belong to another grant and have too few permits. The rest is then in the rounded entry, where the other grant's
+   * refund finds its permits too. Both refunds together never remove more than was granted.
+   */
+  #withoutGrant(list: PermitList, at: number, end: number, uses: number): PermitList {
+    const { level = featureLevel } = this.#context.stamp
+    const rest = without(list, at, uses)
+    if (at === -1 || this.#request.isFixed || level < featureLevels['0.10.0']) return rest
+    const missing = uses - (list[at + 1] as number)
+    return missing > 0 ? without(rest, indexOf(rest, this.#roundedUp(end), 1), missing) : rest
+  }
+
+  #roundedUp(end: number): number {
+    return Math.ceil(end / this.#roundedTo) * this.#roundedTo
   }
 
   /**
@@ -177,7 +194,7 @@ export class LimitOperation {
     const { end } = this
     if (this.#request.isFixed) return list[this.#windowAt(list)] ?? end
     const isExact = list.length < firstAt + exactMax * 2
-    return isExact ? end : Math.ceil(end / this.#roundedTo) * this.#roundedTo
+    return isExact ? end : this.#roundedUp(end)
   }
 
   #store(key: string, live: readonly PermitList[], permits: PermitList): void {

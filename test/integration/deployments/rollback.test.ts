@@ -180,13 +180,13 @@ describe('an upgrade of the voters', () => {
     await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
     assert.match(
       (await members.levelLine()) ?? '',
-      /^feature level 9 of 10, held back by m2, m3 \(an earlier release\)$/,
+      /^feature level 10 of 11, held back by m2, m3 \(an earlier release\)$/,
     )
     await members.restart(current, 2)
-    assert.equal(await members.levelLine(), 'feature level 9 of 10, held back by m3 (an earlier release)')
+    assert.equal(await members.levelLine(), 'feature level 10 of 11, held back by m3 (an earlier release)')
     await members.coords[3]?.close()
     await sleep(1000)
-    assert.equal(await members.levelLine(), 'feature level 9 of 10, held back by m3 (not connected)')
+    assert.equal(await members.levelLine(), 'feature level 10 of 11, held back by m3 (not connected)')
     await members.restart(previous, 3)
     await members.assertComplete()
   })

@@ -39,6 +39,8 @@ export function stampOf(counter: number): EntryStamp {
 
 export class Fixture {
   state: ReplicatedState
+  /** The feature level of the next entries, if it is not the newest. */
+  level: number | undefined
   #entries = 0
   #skippedMs = 0
 
@@ -55,7 +57,7 @@ export class Fixture {
   /** Applies a request as the next entry. `ended` lists the expired nodes that the entry deletes first. */
   apply(request: TreeRequest, ended: readonly string[] = []): Applied & { readonly request: TreeRequest } {
     this.#entries += 1
-    const stamp = { ...stampOf(this.#entries), ...(ended.length === 0 ? {} : { ended }) }
+    const stamp = { ...stampOf(this.#entries), ...(this.level && { level: this.level }), ...(ended.length === 0 ? {} : { ended }) }
     return { ...this.state.apply({ ...stamp, clockMs: stamp.clockMs + this.#skippedMs }, request), request }
   }
 
