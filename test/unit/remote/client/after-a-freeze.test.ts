@@ -22,7 +22,7 @@ const writes: Record<string, [Call, Call]> = {
 }
 
 async function thawed(fleet: VirtualFleet, before: Call, first: Call, frozenMs: number) {
-  const { client, process } = fleet.connect({ valueEncoding: 'json' })
+  const { client, process } = fleet.connect<unknown>({ valueEncoding: 'json' })
   await fleet.until(client.sync().then(() => before(client)))
   process.pause(frozenMs, 'input')
   const outcome = await fleet.until(
