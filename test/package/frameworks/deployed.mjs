@@ -1,6 +1,7 @@
 /**
- * The web application for the rolling deploy tests. It serves requests, runs the jobs that they submit, acquires a lock
- * in a loop, and runs a schedule. All processes append their events to one file, with timestamps from a common clock.
+ * The web application for the rolling deploy tests. It serves rate-limited requests, runs the jobs that they submit,
+ * acquires a lock in a loop, and runs a schedule. All processes append their events to one file, with timestamps from a
+ * common clock.
  */
 import { appendFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -58,6 +59,7 @@ locking().catch((error) => {
   if (error.code !== 'COORD_CLOSED') note({ failure: String(error) })
 })
 
+const limit = coord.rateLimit('api', { limit: 1_000_000, perMs: 60_000 })
 const { ready, canStop } = health(coord)
 const server = createServer((request, response) => {
   const { pathname: path } = new URL(request.url, 'http://localhost')
@@ -65,7 +67,7 @@ const server = createServer((request, response) => {
   else if (path === '/can-stop') canStop(request, response)
   else {
     note({ request: path })
-    jobs.submit(path).then(
+    Promise.all([limit.tryTake('all'), jobs.submit(path)]).then(
       () => response.end('submitted'),
       (error) => {
         note({ failure: `${path}: ${String(error)}` })
