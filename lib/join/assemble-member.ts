@@ -142,6 +142,7 @@ function memberOptionsOf(
     zone: options.zone,
     seats: options.voters,
     levelMax: levelMaxOf(options.compatibleWith),
+    yieldWhenBusy: options.yieldWhenBusy,
     transport,
     storage,
     restoration:

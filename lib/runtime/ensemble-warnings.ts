@@ -1,5 +1,5 @@
 /** Warns of conditions that endanger an ensemble which is still serving. Each is reported once while it lasts. */
-import { missingLinkText, otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
+import { busyLeaderText, missingLinkText, otherEnsembleRemedy, otherEnsembleText } from '../base/ensemble-text.ts'
 import type { WarningCode } from '../system/warnings.ts'
 import type { MemberExplanation } from './explanation.ts'
 
@@ -37,7 +37,7 @@ export class EnsembleWarnings {
 
 function* conditionsOf(
   cluster: string,
-  { otherEnsembles = [], missingLinks = [], placement }: Partial<MemberExplanation>,
+  { otherEnsembles = [], missingLinks = [], placement, busyLeader }: Partial<MemberExplanation>,
 ): Generator<Condition> {
   for (const other of otherEnsembles) {
     const message = `${otherEnsembleText(cluster, other)}. ${otherEnsembleRemedy}`
@@ -47,6 +47,8 @@ function* conditionsOf(
     const message = `${missingLinkText(pair)}: check the firewall and the advertised addresses`
     yield { key: `link ${pair.toSorted().join()}`, code: 'COORD_WARN_PARTIAL_PARTITION', message, afterMs: restartMs }
   }
+  if (busyLeader !== undefined)
+    yield { key: 'busy', code: 'COORD_WARN_BUSY_LEADER', message: busyLeaderText(busyLeader), afterMs: 0 }
   if (placement?.risk !== undefined)
     yield { key: 'placement', code: 'COORD_WARN_PLACEMENT', message: placement.risk, afterMs: restartMs }
 }
