@@ -2,11 +2,13 @@
  * Measures failover time as the longest gap between two acknowledged writes of an open-loop writer at a follower. A
  * killed leader's connections close. A stopped leader's (SIGSTOP) stay open but silent, as after a host failure.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { EtcdServers, startEtcdLoad } from '../contenders/etcd.ts'
 import { startZooKeeperLoad, ZooKeeperServers } from '../contenders/zookeeper.ts'
 import { endProcess, sharedClockMs } from '../processes.ts'
+import { median } from '../statistics.ts'
 import { hasPeer, type Row, type Settings, type Workload } from '../workload.ts'
 
 const everyMs = 5
@@ -143,4 +145,40 @@ export const failover: Workload = {
 export const hang: Workload = {
   what: 'Write outage at a follower when the leader hangs with its connections open.',
   run: (settings) => measure('stopped', { ...settings, runs: Math.min(settings.runs, 3) }),
+}
+
+const busyBlockMs = 200
+/** Longer than a busy leader needs to hand over. */
+const busySettledMs = 40_000
+const busyLayouts = {
+  'default options': {},
+  '`yieldWhenBusy: true`': { yieldWhenBusy: true },
+  '`thread: true`': { thread: true },
+}
+
+async function measureBusy({ runs, progress, smoke }: Settings): Promise<readonly Row[]> {
+  const rows: Row[] = []
+  for (const [contender, options] of Object.entries(busyLayouts)) {
+    const [idle, busy]: [number[], number[]] = [[], []]
+    for (let turn = 0; turn < Math.min(runs, 3); turn += 1) {
+      progress(`busy leader: ${contender}`)
+      const ensemble = await EmbeddedEnsemble.start('memory', 3, { options })
+      const [leader, writer] = [await ensemble.leader(), await ensemble.follower()]
+      const writeMs = async (): Promise<number> =>
+        median(await writer.ask<number[]>('timeWrites', { everyMs: 20, count: smoke ? 10 : 250 }))
+      idle.push(await writeMs())
+      await leader.ask('stayBusy', { ms: busyBlockMs })
+      await sleep(smoke ? 0 : busySettledMs)
+      busy.push(await writeMs())
+      await ensemble.stop()
+    }
+    const setting = `three processes in memory, the leader's application blocks for ${busyBlockMs} ms at a time`
+    rows.push({ setting, contender, figures: { 'idle write ms': idle, 'busy write ms': busy } })
+  }
+  return rows
+}
+
+export const busyLeader: Workload = {
+  what: "Median write latency at a follower before the leader's application becomes busy, and 40 s after.",
+  run: measureBusy,
 }

@@ -195,6 +195,8 @@ export class Faults {
         return this.#close(this.#machine(fault.machine), fault)
       case 'transfer':
         return this.#transfer(fault)
+      case 'busy':
+        return this.#keepBusy(fault)
       case 'pause':
       case 'suspend':
         return this.#pause(fault)
@@ -428,6 +430,21 @@ export class Faults {
     if (kind === 'pause') machine.process.pause(forMs, first)
     else machine.process.suspendHost(forMs, first)
     this.hit(first === 'timer' ? 'woken by timers first' : 'woken by input first')
+    return true
+  }
+
+  #keepBusy({ machine: index, blockMs, forMs }: FaultOf<'busy'>): boolean {
+    const { world, machines } = this.#chaos
+    const leads = ({ isUp, member }: Machine): boolean => isUp && member?.status?.role === 'leading'
+    const machine = index === undefined ? machines.find(leads) : this.#machine(index)
+    if (machine?.isUp !== true) return false
+    const [{ process }, end] = [machine, world.now + forMs]
+    const block = (): void => {
+      if (this.#isOver || world.now >= end) return
+      process.pause(blockMs)
+      world.scheduler.schedule(blockMs / 0.9, block)
+    }
+    block()
     return true
   }
 

@@ -111,6 +111,8 @@ export type Fault =
   /** A power failure, which only `kept` unsynced batches survive. */
   | Kinds<'power-cut', { machine: number; kept: number; forMs: number }>
   | Kinds<'power-cut-all', { kept: number; forMs: number }>
+  /** The application blocks its event loop for 90 % of the time. Without `machine`, the leader's application does. */
+  | Kinds<'busy', { machine?: number; blockMs: number; forMs: number }>
   | Kinds<'pause', { machine: number; first: 'timer' | 'input'; forMs: number }>
   /** Suspends the host, which stops its monotonic clock. */
   | Kinds<'suspend', { machine: number; first: 'timer' | 'input'; forMs: number }>

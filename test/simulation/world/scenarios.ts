@@ -352,6 +352,13 @@ function troublesOf(seed: number, names: readonly string[], endMs: number): Plan
 
 const troubles: Scenario = (seed) => troublesOf(seed, recipeNames, chaosMs)
 
+/** The leader's application stays busy until the leader has handed over, while clients and a recipe run. */
+const busyLeader: Scenario = (seed) => {
+  const blockMs = new Random(seed, 'busy leader').pick([50, 200, 800, 1_500])
+  const plan = threeWithDisks(seed, {}, [{ at: 3_000, kind: 'busy', blockMs, forMs: chaosMs }])
+  return { ...plan, recipes: [{ name: recipeNames[seed % recipeNames.length] as string, machines: 3 }] }
+}
+
 /** Concurrent, recurring faults during the operator workloads. */
 const operators: Scenario = (seed) => troublesOf(seed, Object.keys(operatedWorkloads), chaosMs / 2)
 
@@ -398,6 +405,7 @@ const deploys: Scenario = (seed) => {
 export const scenarios: Readonly<Record<string, Scenario>> = {
   powerCuts,
   wipedVoter,
+  busyLeader,
   forgetfulVoter,
   hostileNetwork,
   slowPeer,

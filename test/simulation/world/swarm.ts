@@ -78,6 +78,14 @@ const kinds: { readonly [K in FaultKind]: { readonly everyMs: number; readonly d
     draw: (random) => ({ kept: random.between(0, 1), forMs: length(random, 3_000) }),
   },
   pause: { everyMs: 8_000, draw: drawPause(4_000) },
+  busy: {
+    everyMs: 30_000,
+    draw: (random, n) => ({
+      ...(random.chance(0.5) && { machine: oneOf(random, n) }),
+      blockMs: random.pick([50, 200, 1_500]),
+      forMs: length(random, 25_000),
+    }),
+  },
   suspend: { everyMs: 12_000, draw: drawPause(6_000) },
   'clean-up': {
     everyMs: 6_000,

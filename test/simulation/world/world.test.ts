@@ -28,6 +28,14 @@ describe('deterministic simulation of the whole library', () => {
     })
   }
 
+  it('passes all checks while a busy leader hands over', async () => {
+    const { busyLeader = assert.fail() } = scenarios
+    const plan = busyLeader(1)
+    const result = await runPlan(plan)
+    assertPassed(plan, result)
+    assert.equal(result.marks.get('transfer.done'), 1)
+  })
+
   it('loses no session to a burst, unless the links are too slow for one value (negative control)', async () => {
     const { bursts = assert.fail() } = scenarios
     const plan = bursts(1)
