@@ -10,6 +10,10 @@
  *
  * The client's last confirmed renewal is therefore never more than two intervals old, which leaves at least 80% of the
  * session timeout.
+ *
+ * If the member blocks in every turn of its event loop, turns count instead. It reads the client's frame in one turn,
+ * and sends the heartbeat at that turn's end. A sole voter's store confirms it in the next turn, or one later behind
+ * another commit, and the ping follows at that turn's end. A lease must last for two such cycles, or six turns.
  */
 import { backoffMs } from '../base/backoff.ts'
 

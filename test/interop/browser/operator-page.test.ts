@@ -2,8 +2,10 @@
  * Tests the dashboard in Chromium against three real processes, of which one is stalled and one is killed. It also
  * covers 100,000 nodes, values that contain HTML, a phone viewport, keyboard navigation and dark mode.
  */
+
 import assert from 'node:assert/strict'
 import { version } from '../../../lib/base/version.ts'
+import { until } from '../../support/until.ts'
 import { Chromium, hasChromium, type Page, type Screen } from './chromium.ts'
 import { type PageProcess, startFleet } from './page-fleet.ts'
 
@@ -342,6 +344,22 @@ describe('the dashboard in Chromium', () => {
     // The consequences of the stall are grouped under one entry.
     await other.until(includes('summary', 'the event loop was blocked'))
     assert.deepEqual(other.problems, [])
+  })
+
+  it('names a busy leader', async () => {
+    await open('')
+    let isBusy = true
+    const blocking = fleet.map(async (member) => {
+      while (isBusy) await member.run({ type: 'block', ms: 100 })
+    })
+    try {
+      const isNamed = () =>
+        page.evaluate<boolean>("/The leader, orders-., is busy/.test(document.querySelector('.notes')?.innerText)")
+      await until('the page names the leader', isNamed, 120_000)
+    } finally {
+      isBusy = false
+      await Promise.all(blocking)
+    }
   })
 
   it('force-releases a lock, which passes to the next waiter', async () => {

@@ -23,7 +23,9 @@ describe('deterministic simulation of the whole library', () => {
   // In the last seed, a session is lost with a held reply while its member reopens its store.
   for (const seed of [8, 11, 236_931_882]) {
     it(`passes all checks for seed ${seed}`, async () => {
-      const plan = planOf(seed)
+      const { faults, ...rest } = planOf(seed)
+      // A busy process would change the timing that these seeds were chosen for.
+      const plan = { ...rest, faults: faults.filter(({ kind }) => kind !== 'busy') }
       assertPassed(plan, await runPlan(plan))
     })
   }

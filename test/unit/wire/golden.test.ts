@@ -9,7 +9,14 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { createModes } from '../../../lib/core/tree/operation.ts'
-import { preferredRoles, presenceStates, refusalCodes, replicaHealthStates } from '../../../lib/core/zab/message.ts'
+import {
+  handOverCauses,
+  leaderLoads,
+  preferredRoles,
+  presenceStates,
+  refusalCodes,
+  replicaHealthStates,
+} from '../../../lib/core/zab/message.ts'
 import { decodeHandshake, encodeHandshake, protocolVersion, rejections } from '../../../lib/wire/handshake.ts'
 import { decodeBatch, encodeBatch } from '../../../lib/wire/log.ts'
 import { decodeMessages, encodeMessage } from '../../../lib/wire/messages.ts'
@@ -84,6 +91,8 @@ const lists = {
   refusalCodes,
   rejections,
   standings: replicaHealthStates,
+  leaderLoads,
+  handOverCauses,
   wishes: preferredRoles,
 }
 
