@@ -9,7 +9,7 @@ import { runScript } from '../tarball/scripts.ts'
 
 describe('the PM2 example', () => {
   let folder = ''
-  const env = { PM2_HOME: '', COORD_PORT: '' }
+  const env = { PM2_HOME: '', PM2_DISCRETE_MODE: '1', COORD_PORT: '' }
 
   before(async () => {
     folder = installExample('pm2')

@@ -292,7 +292,13 @@ describe(`a web application during ${rounds} rolling deploys under load`, functi
   it('does not lose or duplicate work when PM2 reloads the processes', async () => {
     const webPort = ports[size] as number
     const home = mkdtempSync(join(tmpdir(), 'pm2-'))
-    const env = { ...app.env, PM2_HOME: home, WEB_PORT: `${webPort}`, SHARE: join(home, 'coord') }
+    const env = {
+      ...app.env,
+      PM2_HOME: home,
+      PM2_DISCRETE_MODE: '1',
+      WEB_PORT: `${webPort}`,
+      SHARE: join(home, 'coord'),
+    }
     const pm2 = (...args: string[]): void => {
       execFileSync(join(folder, 'node_modules/.bin/pm2'), args, {
         cwd: folder,
