@@ -9,7 +9,7 @@
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
 full_groups='comparison world core simulation long interruptions age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
-full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks platforms benchmarks docs'
+full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks traced-builds platforms benchmarks docs'
 
 # These groups test other libraries, so they cannot block a release.
 nightly_groups='other-libraries'
@@ -163,7 +163,10 @@ steps_of() {
       ;;
     frameworks)
       needs procps systemd binutils chromium redis-server
-      real_time npm run test:package -- frameworks/
+      real_time npm run test:package -- frameworks/ --skip traced-builds
+      ;;
+    traced-builds)
+      real_time npm run test:package -- traced-builds
       ;;
     platforms)
       needs wine wine64 binutils g++

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { userInfo } from 'node:os'
-import { allRuntimes, binaryOf } from '../../package/runtimes/runtimes.ts'
+import { newestBinary } from '../../package/runtimes/runtimes.ts'
 import { snippetOf, textOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installPacked } from '../../support/install.ts'
@@ -45,7 +45,7 @@ describe('fencing tokens in SQL', () => {
       }
       console.log(JSON.stringify(rounds))
       process.exit()`
-    const node = binaryOf(allRuntimes.findLast(({ name }) => name.startsWith('node-24')) ?? assert.fail())
+    const node = newestBinary('node-24')
     const output = execFileSync(node, ['--input-type=module'], { cwd: folder, input: program, timeout: 120_000 })
     const expected = { counts: [1, 1, 0, 1], isExact: true }
     assert.deepEqual(JSON.parse(`${output}`), [expected, expected])

@@ -7,12 +7,9 @@ import { stop } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { npm } from '../../support/install.ts'
 import { Project } from './project.ts'
-import { allRuntimes, binaryOf } from './runtimes.ts'
+import { newestBinary } from './runtimes.ts'
 
 const blockOf = (guide: string, heading: string): string => snippetOf(`docs/guides/${guide}.md`, heading)
-
-const newest = (prefix: string): string =>
-  binaryOf(allRuntimes.findLast(({ name }) => name.startsWith(prefix)) ?? assert.fail(prefix))
 
 describe('the guides', function () {
   this.timeout(900_000)
@@ -23,7 +20,7 @@ describe('the guides', function () {
   async function build(runtime: string, source: string): Promise<string> {
     writeFileSync(join(project.folder, 'service.mjs'), source)
     const commands = blockOf('single-executables', `Building with ${runtime === 'bun' ? 'Bun' : 'Node.js'}`)
-    await project.run(['sh', '-ec', commands], { PATH: `${dirname(newest(runtime))}:${process.env['PATH']}` })
+    await project.run(['sh', '-ec', commands], { PATH: `${dirname(newestBinary(runtime))}:${process.env['PATH']}` })
     const directory = project.isolatedDirectory()
     copyFileSync(join(project.folder, 'service'), join(directory, 'service'))
     return directory
@@ -84,7 +81,7 @@ describe('the guides', function () {
     npm(project.folder, 'install', '--no-audit', '--no-fund', '@types/node@24')
     const flags = '--strict --noEmit --module nodenext --allowImportingTsExtensions --types node'.split(' ')
     await project.run([join(process.cwd(), 'node_modules/.bin/tsc'), ...flags, 'adapters.test.ts'])
-    const output = await project.run([newest('node-24'), '--test', '--test-reporter=tap', 'adapters.test.ts'])
+    const output = await project.run([newestBinary('node-24'), '--test', '--test-reporter=tap', 'adapters.test.ts'])
     const missing = [...output.matchAll(/# SKIP .* has no (\w+)/g)].map(([, method]) => method)
     assert.deepEqual(missing, ['readBack', 'crash', 'crash', 'dialer'])
   })

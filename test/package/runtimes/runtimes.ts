@@ -57,6 +57,10 @@ export function binaryOf({ name, kind, version }: Runtime): string {
   return join(installCached(name, npmPackage, version), path)
 }
 
+/** The binary of the newest runtime whose name starts with `prefix`, such as `node-24`. */
+export const newestBinary = (prefix: string): string =>
+  binaryOf(allRuntimes.findLast(({ name }) => name.startsWith(prefix)) ?? assert.fail(prefix))
+
 /** Installs a package into the cache entry `name` unless it is there already, and returns the package's folder. */
 export function installCached(
   name: string,
