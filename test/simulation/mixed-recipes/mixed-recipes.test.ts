@@ -1,4 +1,4 @@
-/** The recipes of the last release and today's work on the same paths, with aborts and partitions. */
+/** The recipes of an earlier release and today's work on the same paths, with aborts and partitions. */
 import assert from 'node:assert/strict'
 import { type CoordError, type Lock, setWarningHandler } from '../../../lib/index.ts'
 import { seedsToRun } from '../../support/seeds.ts'
@@ -21,7 +21,7 @@ function checkOrder(earlier: Acquisition, later: Acquisition): void {
     return
   }
   assert.ok(earlier.isOver, 'a waiter was overtaken')
-  const mustPrecede = earlier.actor.isOld || earlier.permits !== later.permits || later.permits === 1
+  const mustPrecede = earlier.actor.isUntagged || earlier.permits !== later.permits || later.permits === 1
   if (mustPrecede && earlier.lease) assert.ok(earlier.lease.token < later.lease.token, 'tokens are out of order')
 }
 
@@ -176,11 +176,54 @@ async function batch({ ensemble, actors, below, pick }: Stage): Promise<void> {
   await ensemble.until(Promise.all(items.map((item) => item.done())))
 }
 
+/** Each task requests several leases together, and maybe a lock. Release 0.9.0 can deadlock on several paths. */
+async function together({ ensemble, actors, below, pick }: Stage): Promise<void> {
+  const [permits, pauseMs] = [pick([1, 2, 4]), pick([1, 30, 200])]
+  // Members of 0.8.0 do not create missing parents with the waiter, so the first calls would not be side by side.
+  for (const path of ['/a/line', '/b/line', '/c'])
+    await ensemble.until(ensemble.coords[0].create(path, undefined, { parents: true }))
+  const loops = actors.map(async ({ recipes, session, isOld }) => {
+    for (let round = 0; round < 6; round += 1) {
+      await ensemble.sleep(below(pauseMs))
+      const requests = Array.from({ length: 1 + below(permits) }, () =>
+        recipes.semaphore(session, '/a', permits).acquire(),
+      )
+      if (!isOld && below(3) > 0) requests.push(recipes.semaphore(session, '/b', 1).acquire())
+      if (!isOld && below(3) === 0) requests.push(recipes.lock(session, '/c'))
+      const all = await Promise.all(requests)
+      await ensemble.sleep(below(20))
+      await Promise.all(all.map((held) => held.release()))
+    }
+  })
+  await assert.doesNotReject(ensemble.until(Promise.all(loops)), 'the tasks wait for each other')
+}
+
+/** A single consumer that polls with short timeouts receives small and large items in order, without failures. */
+async function polling({ ensemble, actors, below, pick }: Stage): Promise<void> {
+  const kind = pick(['queue', 'priorityQueue'] as const)
+  const { recipes, session } = actors.at(-1) as Actor
+  const values = Array.from({ length: 12 }, (_, index) => `${index}`.padEnd(pick([0, 0, 5000])))
+  const produce = async (): Promise<void> => {
+    for (const value of values) await ensemble.sleep(below(60)).then(() => ensemble.coords[0][kind]('/q').put(value))
+  }
+  const consume = async (): Promise<void> => {
+    for (let index = 0; index < values.length; ) {
+      const item = await recipes[kind](session, '/q')
+        .take({ timeoutMs: pick([3, 10, 30, 200]) })
+        .catch((error: CoordError) => assert.equal(error.code, 'COORD_TIMEOUT'))
+      if (item === undefined) continue
+      assert.deepEqual([item.value, item.failures], [values[index++], 0])
+      await item.done()
+    }
+  }
+  await ensemble.until(Promise.all([produce(), consume()]))
+}
+
 describe('the recipes of two releases on the same path', () => {
   before(() => setWarningHandler(() => {}))
   after(() => setWarningHandler(undefined))
 
-  for (const [name, check] of Object.entries({ semaphore, counter, lock, queue, batch }))
+  for (const [name, check] of Object.entries({ semaphore, counter, lock, queue, batch, together, polling }))
     for (const seed of seedsToRun(3))
       it(`${name}, seed ${seed}`, async () => {
         const stage = await startStage(seed)

@@ -1,6 +1,7 @@
 /** The swarm's workloads. Each uses a recipe as an application would and checks the recipe's guarantees. */
 import assert from 'node:assert/strict'
-import type { GroupMembership, GroupView, Held, ServiceView } from '../../../lib/recipes/index.ts'
+import type { CoordError } from '../../../lib/index.ts'
+import type { Counter, GroupMembership, GroupView, Held, ServiceView } from '../../../lib/recipes/index.ts'
 import { balancing } from './balancing.ts'
 import { claims } from './claims.ts'
 import { jobs } from './jobs.ts'
@@ -22,7 +23,9 @@ export const queue: WorkloadFactory = (world) => {
     for (let number = 0; isProducing && !world.isEnding; number++) {
       const id = `${numberOf(life)}-${number}`
       const priority = world.random.between(0, 2)
-      if (await tolerate(life.coord.priorityQueue('/queue').put(id, { priority }))) put.add(id)
+      // A consumer reads a large item a round trip later.
+      const value = id.padEnd(number % 3 === 0 ? 5000 : 0)
+      if (await tolerate(life.coord.priorityQueue('/queue').put(value, { priority }))) put.add(id)
       await life.sleep(100, 2_000)
     }
   }
@@ -35,7 +38,7 @@ export const queue: WorkloadFactory = (world) => {
       await tolerate(
         (async () => {
           const item = await consumer.take({ signal: AbortSignal.any([world.ending, patience.signal]) })
-          const id = String(item.value)
+          const id = String(item.value).trimEnd()
           if (done.has(id)) world.fail(`${id} was given out although it was done`)
           delivered.add(id)
           exclusive.take(id, item, life)
@@ -160,7 +163,19 @@ export const barriers: WorkloadFactory = (world) => {
 
 export const numbers: WorkloadFactory = (world) => {
   const ids = new Set<number>()
-  const counted = { value: 0, tried: 0 }
+  const sums = new Set<number>()
+  const counted = { largest: 0, tried: 0 }
+  const add = async (counter: Counter): Promise<void> => {
+    const before = counted.largest
+    counted.tried += 1
+    const sum = await counter.add().catch((error: CoordError) => {
+      if (error.notApplied) counted.tried -= 1
+      throw error
+    })
+    if (sums.has(sum) || sum <= before) world.fail(`the sum ${sum} was returned twice, or after ${before}`)
+    sums.add(sum)
+    counted.largest = Math.max(counted.largest, sum)
+  }
   return {
     run: async (life) => {
       const source = life.coord.names('/names').ids({ block: 5 })
@@ -173,13 +188,12 @@ export const numbers: WorkloadFactory = (world) => {
             ids.add(id)
           })(),
         )
-        counted.tried += 1
-        if (await tolerate(counter.add())) counted.value += 1
+        await tolerate(add(counter))
         await life.sleep(20, 500)
       }
     },
     check: async () => {
-      const { value, tried } = counted
+      const [value, tried] = [sums.size, counted.tried]
       const total = await world.until(world.observer.counter('/counter').get({ consistency: 'linearizable' }))
       assert.ok(
         total >= value && total <= tried,
@@ -379,12 +393,20 @@ export const locks: WorkloadFactory = (world) => {
       await life.sleep(0, 300)
     }
   }
-  const lease = async (life: Life): Promise<void> => {
+  const leases = new Map<Held, Life>()
+  const lease = async (life: Life, permits: number): Promise<void> => {
     while (!world.isEnding) {
       await tolerate(
         (async () => {
-          const held = await life.coord.semaphore('/leased', 2).acquire({ signal: world.ending })
+          // With a timeout of 0, the call is a `tryAcquire`.
+          const timeoutMs = world.random.chance(0.3) ? 10 * world.random.between(0, 4) : undefined
+          const held = await life.coord.semaphore('/leased', permits).acquire({ signal: world.ending, timeoutMs })
+          const earlier = [...leases].filter(([other, its]) => isCertain(other, its) && other.token < held.token)
+          if (earlier.length >= permits && isCertain(held, life))
+            world.fail(`${life.name} got one of ${permits} permits beside ${earlier.length} earlier leases`)
+          leases.set(held, life)
           await life.sleep(0, 500)
+          leases.delete(held)
           await held.release()
         })(),
       )
@@ -394,7 +416,12 @@ export const locks: WorkloadFactory = (world) => {
   return {
     run: async (life) => {
       await tolerate(life.coord.create('/fenced'))
-      await Promise.all([contend(life, false), contend(life, world.random.chance(0.5)), lease(life)])
+      await Promise.all([
+        contend(life, false),
+        contend(life, world.random.chance(0.5)),
+        lease(life, 2),
+        lease(life, world.random.between(1, 3)),
+      ])
     },
     settle: async () => {
       acquired.clear()
