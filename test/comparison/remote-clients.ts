@@ -23,6 +23,8 @@ class VirtualSocket extends Duplex {
   readonly remoteAddress = '127.0.0.1'
   readonly #ensemble: TestEnsemble
   peer: VirtualSocket
+  /** Holds back what this socket sends, while its peer's process is frozen. */
+  thawed: Promise<void> | undefined
 
   constructor(ensemble: TestEnsemble, peer?: VirtualSocket) {
     super({ allowHalfOpen: false, read() {} })
@@ -44,7 +46,7 @@ class VirtualSocket extends Duplex {
   }
 
   #deliver(arrive: () => void, done: () => void): void {
-    void this.#ensemble.sleep(1).then(arrive)
+    void this.#ensemble.sleep(1).then(() => this.thawed?.then(arrive) ?? arrive())
     done()
   }
 
@@ -56,6 +58,7 @@ class VirtualSocket extends Duplex {
 export class RemoteClients implements Disposable {
   readonly ensemble: TestEnsemble
   readonly random: Random
+  thawed: Promise<void> | undefined
   readonly #api: Api
   readonly #servers: { readonly coord: Coord; readonly server: Server; readonly sockets: VirtualSocket[] }[] = []
   readonly #unreachable = new Set<Coord>()
@@ -88,6 +91,12 @@ export class RemoteClients implements Disposable {
     for (const socket of this.#servers.find((each) => each.coord === coord)?.sockets ?? []) socket.destroy()
   }
 
+  /** Holds back the timers and the input of all clients for `ms`, as in a frozen process. */
+  freeze(ms: number): void {
+    this.thawed = this.ensemble.sleep(ms)
+    for (const { sockets } of this.#servers) for (const socket of sockets) socket.thawed = this.thawed
+  }
+
   dial(port: number): Duplex {
     const socket = new VirtualSocket(this.ensemble)
     const target = this.#servers[port - 1]
@@ -115,9 +124,11 @@ function replace<A extends unknown[]>(
 
 const cleared = new WeakSet<object>()
 
-function setTimer({ ensemble }: RemoteClients, fire: () => void, ms: number): object {
+function setTimer(clients: RemoteClients, fire: () => void, ms: number): object {
   const timer = { ref: () => timer, unref: () => timer }
-  void ensemble.sleep(ms).then(() => cleared.has(timer) || fire())
+  const onDue = () => cleared.has(timer) || fire()
+  // An immediate belongs to the code that is running, so it precedes the timers that a freeze has held back.
+  void clients.ensemble.sleep(ms).then(() => (ms > 0 && clients.thawed?.then(onDue)) || onDue())
   return timer
 }
 

@@ -1,7 +1,7 @@
 /** Small applications that keep running through a disruption, with and without a registration or a group membership. */
 import type { Client } from '../../../lib/index.ts'
 import { type Deployment, deploy, disrupt, disruptedModes, disruptions } from '../disruptions.ts'
-import { type Outcome, resultOf, type Scenario } from '../scenario.ts'
+import { CallOutcomes, type Outcome, resultOf, type Scenario } from '../scenario.ts'
 
 /** Starts before the disruption, and returns a function that reports the outcome after it. */
 type Application = (deployment: Deployment) => Promise<() => Outcome | Promise<Outcome>>
@@ -112,7 +112,39 @@ const extras: Record<string, (client: Client) => Promise<unknown>> = {
   'with a membership': (client) => client.group('/shards').join(),
 }
 
+const firstCalls: Record<string, (client: Client) => Promise<unknown>> = {
+  'counter.add': (client) => client.counter('/visits').add(),
+  'jobs.submit': (client) => client.jobs('mails').submit(1),
+  'queue.put': (client) => client.queue('/items').put(1),
+  withLock: (client) => client.withLock('/ledger', () => {}),
+  'semaphore.acquire': (client) => client.semaphore('/pool', 5).acquire(),
+}
+
+/** A process makes a call right after a stall, before its timers have run. The longer stall outlasts its session. */
+function* stalls(): Iterable<Scenario> {
+  for (const mode of ['embedded', 'remote'] as const)
+    for (const stallMs of [3000, 25_000])
+      for (const [title, call] of Object.entries(firstCalls))
+        yield {
+          name: `${mode} | stall of ${stallMs} ms | ${title}`,
+          isSample: stallMs > 3000 && title === 'counter.add',
+          async run(api, { seed }) {
+            await using deployment = await deploy(api, seed, mode)
+            const { ensemble, client, coord, remote } = deployment
+            await ensemble.until(call(client))
+            if (remote === undefined) ensemble.pause(coord, stallMs)
+            else remote.freeze(stallMs)
+            await ensemble.advance(stallMs - 1)
+            const outcome = new CallOutcomes(ensemble)
+            outcome.observe('first call', () => call(client))
+            await ensemble.advance(20_000)
+            return outcome.soFar()
+          },
+        }
+}
+
 export function* scenarios(): Iterable<Scenario> {
+  yield* stalls()
   for (const { name, mode, disruption } of disruptedModes)
     for (const [title, start] of Object.entries(applications))
       for (const [extra, add] of Object.entries(extras))
