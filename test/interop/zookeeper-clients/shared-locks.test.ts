@@ -14,8 +14,7 @@ import { type LockPeer, startCurator, startKazoo } from './lock-peers.ts'
 
 const path = '/locks/ledger'
 
-describe('a lock that is shared with another library', function () {
-  this.timeout(600_000)
+describe('a lock that is shared with another library', () => {
   let root: Coord<string>
   let coord: Client<string>
   let port: number
