@@ -109,7 +109,7 @@ describe('following the advice of', () => {
   })
 
   test('COORD_TIMEOUT: give the founders a static list, and keep listen and peers', async (machines) => {
-    await machines.timesOut('COORD_TIMEOUT', /static list/, 0, { peers: () => machines.peersOf(0, 1, 2) })
+    await machines.timesOut('COORD_TIMEOUT', /static list/, 0, { peers: async () => machines.peersOf(0, 1, 2) })
     await closeAll(await machines.startFounders())
     await rejectsWithCause({ message: /same listen and peers/ }, (joinTimeoutMs) =>
       machines.startAlone(0, { joinTimeoutMs }),

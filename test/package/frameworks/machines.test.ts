@@ -90,6 +90,9 @@ describe('the three-machine example', () => {
       await servers[machine].get('/ready')
     }
     assert.equal(await servers[3]?.get(), '2\n')
+    // A process whose member has stopped must exit, so that systemd restarts it.
+    run(1, status.replace(' status', ' voters remove orders-3'))
+    assert.equal(await servers[3]?.exitCode(), 1)
   })
 
   it('has a unit file that systemd accepts', function () {

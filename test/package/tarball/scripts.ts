@@ -77,6 +77,11 @@ export class Server {
     assert.ok(code === 0 || code === 143 || signal === 'SIGTERM', `ended by ${code ?? signal}: ${this.#output}`)
   }
 
+  /** Waits until the server has exited by itself. */
+  async exitCode(): Promise<unknown> {
+    return (await this.#ended)[0]
+  }
+
   kill(): void {
     this.#process.kill('SIGKILL')
   }

@@ -27,6 +27,8 @@ describe('a mistake that compiles', () => {
       [coord.openSession(), 'state'],
       [coord.jobs('mails').work(nothing), 'failed'],
       [coord.schedule('daily', { everyMs: 86_400_000 }, nothing), 'fired, missed, failed'],
+      [coord.elect('/leader', nothing), 'elected, ended, failed'],
+      [coord.group('/team').join(), 'joined, left, updated'],
       [coord.cache('/limit'), 'change, invalid'],
       [coord.treeCache('/flags'), 'update, change, invalid'],
       [coord.services.watch('api'), 'added, removed, updated, change'],
