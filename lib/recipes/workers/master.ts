@@ -102,6 +102,8 @@ export class Master {
    * a partial batch could assign a task twice.
    */
   #taking: Promise<void> | undefined
+  /** The number of snapshots that planners have received. */
+  #snapshotCount = 0
 
   constructor(context: RecipeContext, options: MasterOptions) {
     this.#context = context
@@ -173,6 +175,7 @@ export class Master {
         abortNow(wakeUp)
       })
       this.#taking = taking
+      this.#snapshotCount += 1
       return taking
     })
     try {
@@ -226,13 +229,17 @@ export class Master {
   }
 
   async #write(term: Term, batch: readonly PlannedWrite[]): Promise<void> {
-    const { waiter, planner } = term
+    const { waiter, planner, mirror, signal } = term
+    const snapshotCount = this.#snapshotCount
     const operations = batch.flatMap((write) => write.operations)
     try {
       if (operations.length > 0)
         await waiter.session.multi(operations, { ifHeld: { path: waiter.path, token: waiter.token } })
       this.#quota.reset()
       for (const write of batch) write.onCommitted?.()
+      // A snapshot that lacks this write makes the planner forget its assignments, and so exceed its limits.
+      mirror.noteWrite()
+      if (this.#snapshotCount !== snapshotCount) await mirror.catchUp(signal)
     } catch (error) {
       // Warn of an exceeded quota, and rethrow unexpected errors. Conflicts and outages are expected, and the affected
       // writes are planned again.

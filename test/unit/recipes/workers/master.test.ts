@@ -6,6 +6,7 @@ import { Mirror, type MirrorChange } from '../../../../lib/recipes/common/mirror
 import { inSequence } from '../../../../lib/recipes/locks/sequences.ts'
 import { Master, type PlannedWrite, type WritePlanner } from '../../../../lib/recipes/workers/master.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 import { lateFollower } from '../late-follower.ts'
 
 /** A planner that requests these operations until the tree shows that they were applied. */
@@ -114,4 +115,52 @@ describe('the elected master of a worker pool', () => {
     assert.equal(await ensemble.until(other.exists('/all/good')), undefined)
     await ensemble.until(Promise.all(masters.map((master) => master.close())))
   })
+})
+
+describe('a distant master', () => {
+  const start = async () => {
+    const fleet = await VirtualFleet.start({
+      members: 1,
+      delayMs: { min: 10, max: 10 },
+      join: { valueEncoding: 'json' },
+    })
+    const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
+    return Object.assign(fleet, { client, coord: fleet.machine.coord as Coord })
+  }
+
+  for (const isElected of [true, false])
+    it(`starts tasks while more keep arriving, if it is elected ${isElected ? 'before' : 'meanwhile'}`, async () => {
+      await using fleet = await start()
+      let started = 0
+      const worker = fleet.client.workers('/w').work(() => void started++, { capacity: 20 })
+      if (isElected) await fleet.advance(1000)
+      for (let task = 0; task < 100; task += 1)
+        await fleet.until(Promise.all([fleet.coord.workers('/w').submit(task), fleet.sleep(13)]))
+      await fleet.until(worker)
+      assert.ok(started > 70, `only ${started} of 100 tasks have started`)
+    })
+
+  for (const gapMs of [3, 13, 27, 45])
+    it(`never plans from a new snapshot that lacks its last write, with a change every ${gapMs} ms`, async () => {
+      await using fleet = await start()
+      const planner = new Wanted()
+      let [written, known] = [0, 0]
+      const missing: number[] = []
+      planner.nextMs = () => 17
+      planner.next = (_, { now }) => {
+        const isNew = planner.done.size > known
+        known = planner.done.size
+        if (isNew && written > 0 && !planner.done.has(`/all/own-${written}`)) missing.push(written)
+        return isNew || Math.round(now) % 3 === 0
+          ? [{ operations: [{ type: 'create', path: `/all/own-${++written}` }] }]
+          : []
+      }
+      const master = startMaster(fleet.client.recipeContext(), planner)
+      await fleet.advance(500)
+      for (let ms = 0; ms < 600; ms += gapMs)
+        await fleet.until(Promise.all([fleet.coord.create(`/all/${ms}`), fleet.sleep(gapMs)]))
+      await fleet.until(master.close())
+      assert.ok(written > 10)
+      assert.deepEqual(missing, [])
+    })
 })
