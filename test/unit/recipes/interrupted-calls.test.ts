@@ -101,6 +101,22 @@ describe('a take that has timed out on an empty queue', () => {
   })
 })
 
+describe('a call that has timed out as the first waiter', () => {
+  const calls = {
+    queue: take('queue'),
+    'synchronous queue': (client: Client, options: WaitOptions) => client.synchronousQueue('/q').take(options),
+    semaphore: (client: Client, options: WaitOptions) => client.semaphore('/full', 1).acquire(options),
+  }
+  for (const [name, call] of Object.entries(calls))
+    it(`of a ${name} leaves no waiter node`, async () => {
+      await using fleet = await startRemote()
+      const { path } = await fleet.until(fleet.client.semaphore('/full', 1).acquire())
+      assert.equal(await fleet.until(codeOf(call(fleet.client, { timeoutMs: 200 }))), 'COORD_TIMEOUT')
+      await fleet.advance(200)
+      assert.deepEqual(await fleet.until(fleet.client.getEphemerals()), [path])
+    })
+})
+
 describe('the item of a take that has timed out', () => {
   it('goes to only one of two later takes, as its first delivery', () =>
     afterEachTimeout(fill('queue'), take('queue'), async (client) => {
