@@ -1,6 +1,7 @@
 /** Finds and summarizes all job queues, for operators and metrics. */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { ignoring } from '../../base/errors.ts'
+import { readAhead } from '../../base/read-ahead.ts'
 import { childCount, listChildren, statsIn } from '../common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
@@ -74,9 +75,9 @@ export async function allJobs(
       a.excess - b.excess || a.depth - b.depth || Number(a.namespace > b.namespace) - Number(a.namespace < b.namespace),
   )
   const all: JobsOverview[] = []
-  for (const { path } of ranked) {
-    const overview = await jobsAt(context, path).catch(ignoring('COORD_NO_AUTH'))
-    if (overview !== undefined) all.push(overview)
-  }
+  // A remote client reads several queues at a time. A member reads locally, so it would gain nothing.
+  const count = context.jobQueues === undefined ? 10 : 1
+  const overviews = readAhead(ranked, count, ({ path }) => jobsAt(context, path).catch(ignoring('COORD_NO_AUTH')))
+  for await (const overview of overviews) if (overview !== undefined) all.push(overview)
   return all
 }

@@ -4,7 +4,9 @@
  */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
+import { allJobs } from '../../../lib/recipes/overviews/job-queues.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { listRecursively, printTree } from '../../support/tree-commands.ts'
 import { VirtualFleet } from '../remote/fleet.ts'
 
 const oneWayMs = 5
@@ -72,5 +74,82 @@ describe('each call waits for a fixed number of', () => {
     await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
     const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
     assert.deepEqual(await fleet.until(measure(client, fleet)), column(1))
+  })
+})
+
+/** Prepares a call on the items with these names. */
+type BulkCall = (client: Client, names: readonly string[]) => Promise<() => Promise<unknown>>
+
+const valuesOf = (keys: readonly string[], value?: number) => Object.fromEntries(keys.map((key) => [key, value]))
+
+const publishing =
+  (keyOf: (name: string) => string): BulkCall =>
+  async (client, names) => {
+    const config = await client.treeCache('/c')
+    return () => config.publish(valuesOf(names.map(keyOf), 1))
+  }
+
+const walking =
+  (command: typeof printTree): BulkCall =>
+  async (client, names) => {
+    await Promise.all(names.map((name) => client.create(`/t/${name}/leaf`, 1, { parents: true })))
+    return () => command(client, '/t')
+  }
+
+const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number, BulkCall]>> = {
+  publish: [10, 11, publishing((name) => name)],
+  'publish below a/b': [13, 14, publishing((name) => `a/b/${name}`)],
+  'publish with a folder per key': [11, 17, publishing((name) => `${name}/a`)],
+  'rollback of removed keys': [
+    10,
+    12,
+    async (client, names) => {
+      const config = await client.treeCache('/c')
+      for (const value of [1, undefined]) await config.publish(valuesOf(names, value))
+      return () => config.rollback(1)
+    },
+  ],
+  completeRollOut: [
+    8,
+    9,
+    async (client, names) => {
+      const config = await client.treeCache('/c')
+      await config.rollOut(valuesOf(names, 1), { percent: 50 })
+      return () => config.completeRollOut()
+    },
+  ],
+  'tree of folders': [6, 27, walking(printTree)],
+  'ls --recursive': [4, 14, walking(listRecursively)],
+  'group.join': [
+    6,
+    7,
+    async (client, names) => {
+      await Promise.all(names.map((name) => client.create(`/g/${name}`, 1, { parents: true })))
+      return () => client.group('/g').join()
+    },
+  ],
+}
+
+async function roundTripsOf(prepare: BulkCall, length: number): Promise<number> {
+  await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
+  const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
+  const names = Array.from({ length }, (_, index) => `n${index}`)
+  const call = await fleet.until(prepare(client, names))
+  const since = fleet.now
+  return await fleet.until(call().then(() => Math.round((fleet.now - since) / (2 * oneWayMs))))
+}
+
+describe('a call on many items waits for few round trips @slow', () => {
+  for (const [name, [for10, for300, prepare]] of Object.entries(bulkCosts))
+    it(name, async () =>
+      assert.deepEqual([await roundTripsOf(prepare, 10), await roundTripsOf(prepare, 300)], [for10, for300]),
+    )
+
+  it('the overview of ten job queues', async () => {
+    const prepare: BulkCall = async (client, names) => {
+      await Promise.all(names.map((name) => client.jobs(name).submit(1)))
+      return async () => assert.equal((await allJobs(client.recipeContext())).length, names.length)
+    }
+    assert.equal(await roundTripsOf(prepare, 10), 27)
   })
 })
