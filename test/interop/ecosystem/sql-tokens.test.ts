@@ -48,7 +48,7 @@ describe('fencing tokens in SQL', () => {
     const node = newestBinary('node-24')
     const output = execFileSync(node, ['--input-type=module'], { cwd: folder, input: program, timeout: 120_000 })
     const expected = { counts: [1, 1, 0, 1], isExact: true }
-    assert.deepEqual(JSON.parse(`${output}`), [expected, expected])
+    assert.deepEqual(JSON.parse(output.toString()), [expected, expected])
   }
 
   it('reject a late write and are read exactly with pg', async function () {
