@@ -57,7 +57,9 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
 
     /** Returns all that the guest can learn of a node, or the error's code. */
     function textAt(path: string): Promise<string> {
-      const read = release === 'current' ? guest.getRedacted(path) : guest.getData(path)
+      const read = [...releasesSince('0.9.0'), 'current'].includes(release)
+        ? guest.getRedacted(path)
+        : guest.getData(path)
       return read.then(
         ({ data }) => JSON.stringify(data),
         ({ code }) => code,
