@@ -2,8 +2,8 @@
  * Keeps the watches of one connection independent of each other on ZooKeeper 3.8.
  *
  * That server remembers one watch mode per path and connection, so a later watch replaces an earlier one. We therefore
- * send no watch whose events a persistent watch on the same path already reports. A recursive watch also replaces the
- * watches that report `children`, so we derive that event from the creation or deletion of a child.
+ * send no one-shot watch whose events a persistent watch on the same path already reports. A recursive watch also
+ * replaces the watches that report `children`, so we derive that event from the creation or deletion of a child.
  */
 import { parentOf } from '../../lib/core/tree/path.ts'
 import type { CallResult, WatchEvent, WatchRegistrations } from '../../lib/ports/session-link.ts'
@@ -30,9 +30,15 @@ export class ServerWatches {
     return read === 'getChildren' ? this.#modes.get(path) === 'persistent' : this.#modes.has(path)
   }
 
-  /** Adds a persistent watch, without replacing a recursive watch. */
-  add(send: SendRequest, path: string, mode: Mode): Promise<CallResult> {
-    return this.set(send, path, mode === 'persistent' ? (this.#modes.get(path) ?? mode) : mode)
+  /**
+   * Adds a persistent watch, and restores a recursive watch that it replaces. Other servers need both watches, because
+   * the recursive watch omits children that the session may not read.
+   */
+  async add(send: SendRequest, path: string, mode: Mode): Promise<CallResult> {
+    if (mode !== 'persistent' || this.#modes.get(path) !== 'persistent-recursive') return this.set(send, path, mode)
+    const added = outcome(send, 'addWatch', { path, mode: 0 }, () => ({ type: 'done' }) as const)
+    await this.set(send, path, 'persistent-recursive')
+    return added
   }
 
   async set(send: SendRequest, path: string, mode: Mode): Promise<CallResult> {

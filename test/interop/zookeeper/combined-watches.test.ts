@@ -92,3 +92,17 @@ for (const [name, start] of Object.entries(servers))
         assert.deepEqual(await eventsOf(client, variant, reconnect), await eventsOf(coord, variant))
       })
   })
+
+describe('a persistent watch beside a recursive watch on a gateway', () => {
+  it('reports a new child that the recursive watch may not read', async () => {
+    await using coord = await joinEnsemble()
+    await using client = await connectZooKeeper(`127.0.0.1:${(await serveZooKeeper(coord, { port: 0 })).port}`)
+    const events: string[] = []
+    await client.create('/app')
+    for (const mode of ['persistent-recursive', 'persistent'] as const)
+      await client.addWatch('/app', mode, ({ type }) => void events.push(type))
+    await client.create('/app/secret', undefined, { acl: [{ scheme: 'world', id: 'anyone', permissions: 'w' }] })
+    await client.sync('/')
+    assert.deepEqual(events, ['children'])
+  })
+})
