@@ -5,7 +5,7 @@
  * Each member measures its own loop (runtime/time/load-probe.ts), because every reply looks late to a blocked leader.
  * The leader reports a raised load in its pings. Its followers then measure too, and answer whether they are responsive.
  */
-import { answerMsOf, beginHandOver } from './hand-over.ts'
+import { beginHandOver } from './hand-over.ts'
 import { areLinked } from './membership/voter-links.ts'
 import { isEstablished, type Leading, type Learner } from './roles.ts'
 import type { Zab } from './zab.ts'
@@ -27,7 +27,7 @@ export function yieldIfBusy(zab: Zab, leading: Leading, voter: Learner): void {
   if (leading.cause !== undefined || leading.handOver !== undefined || zab.now < zab.yieldedAt + restMs) return
   for (const [id, other] of leading.learners) {
     if (other.state !== 'synced' || !areLinked(zab, id, voter.member.id)) return
-    const fartherMs = answerMsOf(zab, voter) - answerMsOf(zab, other)
+    const fartherMs = voter.responses.pingMs(zab.now) - other.responses.pingMs(zab.now)
     if (zab.configurations.isVoter(id) && 2 * fartherMs > load.meanDelayMs) return
   }
   // A transfer that fails has paused the writes too, so the rest begins now.

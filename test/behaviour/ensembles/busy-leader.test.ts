@@ -168,6 +168,30 @@ describe('a hand-over without a named successor @slow', () => {
         assert.equal(stage.leaders[0], stage.coords[idle].member.name)
       })
 
+  it('prefers voters that have recovered from one stall to a voter that has just frozen', async () => {
+    await using stage = await start({ size: 5 })
+    const [leader, frozen, ...others] = stage.coords
+    await stage.ensemble.advance(5000)
+    for (const coord of others) stage.ensemble.pause(coord, 1400)
+    await stage.ensemble.advance(1450)
+    stage.ensemble.pause(frozen, 10_000)
+    await stage.ensemble.until(leader.close())
+    await stage.ensemble.advance(100)
+    assert.equal(stage.leaders.length, 1)
+  })
+
+  it('remembers a slow disk while nothing is written', async () => {
+    await using stage = await start()
+    const [leader, far, near] = stage.coords
+    for (const coord of [leader, near]) stage.separate(far, coord, 35)
+    stage.ensemble.slowDisk(near, 1500)
+    await stage.ensemble.until(leader.create('/last'))
+    await stage.ensemble.advance(5000)
+    await stage.ensemble.until(leader.transferLeadership())
+    await stage.ensemble.advance(1000)
+    assert.deepEqual(stage.leaders, [far.member.name])
+  })
+
   it('prefers a distant voter to a near voter whose disk is slow', async () => {
     await using stage = await start()
     const [leader, near, far] = stage.coords

@@ -1,0 +1,51 @@
+/** How long a synced learner takes to respond, including the time for which the leader itself is blocked. */
+import type { Zxid } from '../../base/zxid.ts'
+
+const samplesMax = 8
+/** Reads can cause thousands of pings between two blocks of a busy learner, which must not erase its history. */
+const sampleIntervalMs = 250
+
+export class ResponseTimes {
+  #pingMs: number[] = []
+  /** The ping and the proposal that are being timed. */
+  #round: number | undefined
+  #pingedAt = Number.NEGATIVE_INFINITY
+  #proposedAfter: Zxid | undefined
+  #proposedAt = 0
+  #ackMs = 0
+
+  onPing(round: number, now: number): void {
+    if (this.#round !== undefined || now - this.#pingedAt < sampleIntervalMs) return
+    this.#round = round
+    this.#pingedAt = now
+  }
+
+  onPong(round: number, now: number): void {
+    if (this.#round === undefined || round < this.#round) return
+    this.#round = undefined
+    if (this.#pingMs.push(now - this.#pingedAt) > samplesMax) this.#pingMs.shift()
+  }
+
+  onProposal(previous: Zxid, now: number): void {
+    if (this.#proposedAfter !== undefined) return
+    this.#proposedAfter = previous
+    this.#proposedAt = now
+  }
+
+  onAck(zxid: Zxid, now: number): void {
+    if (this.#proposedAfter === undefined || zxid <= this.#proposedAfter) return
+    this.#proposedAfter = undefined
+    this.#ackMs = now - this.#proposedAt
+  }
+
+  /** The second longest of the recent pings, so that one past stall does not count, or the age of an unanswered ping. */
+  pingMs(now: number): number {
+    const [, recentMs = 0] = this.#pingMs.toSorted((a, b) => b - a)
+    return Math.max(recentMs, this.#round === undefined ? 0 : now - this.#pingedAt)
+  }
+
+  /** The time that the last timed proposal took to be stored, or the age of an unacknowledged proposal. */
+  ackMs(now: number): number {
+    return Math.max(this.#ackMs, this.#proposedAfter === undefined ? 0 : now - this.#proposedAt)
+  }
+}
