@@ -123,8 +123,9 @@ function checkedCodec(codec: ValueCodec<unknown>): ValueCodec<unknown> {
     encode: (value) => {
       const bytes = codec.encode(value)
       if (isByteList(bytes)) return copyOf(bytes)
-      // A codec in JavaScript can store a node without data in this way.
+      // A codec in JavaScript can store a node without data in these ways.
       if (bytes === undefined) return bytes
+      if ((bytes as unknown) === '') return new Uint8Array()
       const hint = typeof bytes === 'string' ? ": convert it with new TextEncoder().encode(text), or use 'json'" : ''
       throw new TypeError(`valueEncoding.encode must return a Uint8Array, not ${kindOf(bytes)}${hint}`)
     },

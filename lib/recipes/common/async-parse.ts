@@ -1,10 +1,10 @@
 /** Handles a `parse` option that returns a promise. The library does not await it, so a rejection would end the process. */
 import { textOfError, warnOf } from '../../api/events/emit.ts'
-import { isPromise } from '../../api/options/checks.ts'
 
 /** Returns the result of `parse`. The application can still await it, and then receives the rejection. */
 export function catchRejection<T>(parsed: T, onRejected: (error: unknown) => void = () => {}): T {
-  if (isPromise(parsed)) Promise.resolve(parsed).catch(onRejected)
+  // Other thenables, such as query builders, may run again for each call of `then`.
+  if (Object.prototype.toString.call(parsed) === '[object Promise]') Promise.resolve(parsed).catch(onRejected)
   return parsed
 }
 

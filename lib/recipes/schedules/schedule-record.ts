@@ -26,7 +26,7 @@ export interface FiringRecord {
    * over the schedule emits a `failed` event.
    */
   readonly outcome: 'running' | 'done' | 'failed'
-  /** The error message of a failed run, if known. */
+  /** The name and message of a failed run's error, if known. */
   readonly error?: string | undefined
 }
 

@@ -42,6 +42,12 @@ describe('a custom codec', () => {
         )
     })
 
+  it('may return an empty string for no bytes', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: codecWith(() => '') })
+    const [coord] = ensemble.coords
+    assert.equal((await ensemble.until(coord.createWithStat('/empty', 'none'))).stat.dataLength, 0)
+  })
+
   it('causes a TypeError if it returns anything but bytes', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [coord] = ensemble.coords

@@ -1,6 +1,8 @@
 /** Mistakes that the compiler does not always catch. */
+
 import assert from 'node:assert/strict'
 import { type EventEmitter, once } from 'node:events'
+import { mock } from 'node:test'
 import { setWarningHandler, type Warning, type WarningCode } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 
@@ -56,6 +58,15 @@ describe('a mistake that compiles', () => {
         (path) => `${path} accepted an invalid value, because parse must be synchronous: TypeError: not a number`,
       ),
     )
+  })
+
+  it('a query builder that parse returns is not run', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const run = mock.fn()
+    const query = new Proxy({}, { get: (_, key) => (key === 'then' ? run : undefined) })
+    await ensemble.until(coord.jobs('sums', { parse: () => query }).submit(1))
+    assert.equal(run.mock.callCount(), 0)
   })
 
   it('an asynchronous parse fails a job that awaits it, without a warning or an unhandled rejection', async () => {
