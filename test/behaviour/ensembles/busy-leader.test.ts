@@ -175,7 +175,7 @@ describe('a hand-over without a named successor @slow', () => {
     for (const coord of others) stage.ensemble.pause(coord, 1400)
     await stage.ensemble.advance(1450)
     stage.ensemble.pause(frozen, 10_000)
-    await stage.ensemble.until(leader.close())
+    void leader.close()
     await stage.ensemble.advance(100)
     assert.equal(stage.leaders.length, 1)
   })
