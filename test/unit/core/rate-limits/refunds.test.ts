@@ -12,7 +12,17 @@ function limiter(level?: number) {
   const fixture = new Fixture()
   fixture.level = level
   const decide = (calls: number, change: Partial<Request>) => {
-    const request: Request = { of: 'limit', limit, perMs, lateMs: 0, uses: 1, isFixed: false, back: [], items: [{ key: 'ann', calls }], ...change }
+    const request: Request = {
+      of: 'limit',
+      limit,
+      perMs,
+      lateMs: 0,
+      uses: 1,
+      isFixed: false,
+      back: [],
+      items: [{ key: 'ann', calls }],
+      ...change,
+    }
     const result = fixture.do({ type: 'decide', path: '/app', request })
     assert.ok(result.type === 'decide' && result.answer.of === 'limit')
     return result.answer

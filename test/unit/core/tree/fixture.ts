@@ -57,7 +57,11 @@ export class Fixture {
   /** Applies a request as the next entry. `ended` lists the expired nodes that the entry deletes first. */
   apply(request: TreeRequest, ended: readonly string[] = []): Applied & { readonly request: TreeRequest } {
     this.#entries += 1
-    const stamp = { ...stampOf(this.#entries), ...(this.level && { level: this.level }), ...(ended.length === 0 ? {} : { ended }) }
+    const stamp = {
+      ...stampOf(this.#entries),
+      ...(this.level && { level: this.level }),
+      ...(ended.length === 0 ? {} : { ended }),
+    }
     return { ...this.state.apply({ ...stamp, clockMs: stamp.clockMs + this.#skippedMs }, request), request }
   }
 

@@ -95,7 +95,9 @@ describe("a remote client's rate limit @slow", () => {
     it(`serves every call during a ${event}`, async () => {
       await using fleet = await VirtualFleet.start({ members: 3, seed: 1, delayMs })
       const { process, leader, limit } = await connectTo(fleet)
-      await assertUndisturbed(fleet, limit, () => (event === 'reconnect' ? fleet.cut(process) : leader.transferLeadership()))
+      await assertUndisturbed(fleet, limit, () =>
+        event === 'reconnect' ? fleet.cut(process) : leader.transferLeadership(),
+      )
     })
 
   for (const lost of ['its member', "its member's quorum"])
