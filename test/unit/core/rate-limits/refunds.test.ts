@@ -29,7 +29,7 @@ function limiter(level?: number) {
   }
   return {
     skip: (ms: number) => fixture.skip(ms),
-    take(uses: number, lateMs: number) {
+    take: (uses: number, lateMs: number) => {
       const { serial, end } = decide(1, { uses, lateMs })
       return { key: 'ann', serial, end, uses }
     },
