@@ -1,14 +1,16 @@
 // An adapter for @fastify/rate-limit 11. See README.md.
-export function rateLimitStore(coord) {
-  const hits = coord.keyValue('fastify-rate-limit')
+export function rateLimitStore(coord, name = 'fastify-rate-limit') {
+  const hits = coord.keyValue(name)
   const limiters = new Map()
+  let isServing = false
 
   function prefixOf({ routeInfo, max, timeWindow }) {
-    if (routeInfo === undefined) return ''
-    if (routeInfo.url !== undefined) return `${routeInfo.method} ${routeInfo.url} `
-    // app.rateLimit() and app.createRateLimit() name no route, so their settings and their order identify them.
+    if (routeInfo?.url !== undefined)
+      return `${[routeInfo.method, routeInfo.url, ...Object.values(routeInfo.constraints ?? {})].join(' ')} `
     const settings = [max, timeWindow].map((value) => (typeof value === 'function' ? 'dynamic' : value)).join('/')
-    limiters.set(settings, (limiters.get(settings) ?? 0) + 1)
+    if (routeInfo === undefined) return `${settings} global `
+    // app.rateLimit() and app.createRateLimit() name no route, so their settings and their order at startup identify them.
+    if (!isServing || !limiters.has(settings)) limiters.set(settings, (limiters.get(settings) ?? 0) + 1)
     return `${settings} ${limiters.get(settings)} `
   }
 
@@ -27,6 +29,7 @@ export function rateLimitStore(coord) {
     }
 
     incr(key, callback, timeWindow, max) {
+      isServing = true
       // oxlint-disable-next-line promise/no-callback-in-promise -- the plugin's interface takes a callback
       void this.count(this.prefix + key, timeWindow, max).then((result) => callback(null, result), callback)
     }

@@ -226,6 +226,34 @@ describe('the adapters in examples/key-value', () => {
       await Promise.all([one.close(), two.close(), plain.close()])
     }))
 
+  it("keep Fastify's scopes and versions apart, and count a limiter that each request creates", () =>
+    onStage(async ({ a }) => {
+      const app = lib.fastify()
+      for (const [prefix, max, name] of [
+        ['/api', 100],
+        ['/login', 2],
+        ['/signup', 2, 'signup'],
+      ])
+        await app.register(
+          async (scope: Untyped) => {
+            await scope.register(lib.rateLimit, { max, store: lib.rateLimitStore(a, name) })
+            scope.get('/', () => 'ok')
+            scope.get('/own', async (request: Untyped, reply: Untyped) => {
+              const { isExceeded } = await scope.createRateLimit({ max: 2 })(request)
+              return reply.code(isExceeded ? 429 : 200).send()
+            })
+            for (const version of ['1.0.0', '2.0.0'])
+              scope.get('/v', { constraints: { version }, config: { rateLimit: { max: 1 } } }, () => 'ok')
+          },
+          { prefix },
+        )
+      for (const url of ['/api/own', '/login', '/signup'])
+        assert.deepEqual(await statuses(url, app, app, app), [200, 200, 429], url)
+      for (const version of ['1.0.0', '2.0.0'])
+        assert.equal((await app.inject({ url: '/api/v', headers: { 'accept-version': version } })).statusCode, 200)
+      await app.close()
+    }))
+
   it('share a limit and its block with the NestJS throttler', () =>
     onStage(async ({ a, b, sleep }) => {
       class Home {
