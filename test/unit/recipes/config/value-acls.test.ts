@@ -260,6 +260,17 @@ describe('a copy of a configuration value', () => {
       assert.deepEqual([await aclAt('/c/a'), await aclAt('/c/b')], [[...ownerOnly, former], other])
     })
 
+  it('keeps both passwords of a user whose password is being rotated, although the publisher sees only masks', async () => {
+    const rotated = [...ownerOnly, entry('deploy', 'cdrw'), entry('app', 'r', 'new')]
+    const rotating = [...rotated, entry('app', 'r', 'old')]
+    await coord.create('/c/a', 1, { acl: rotating })
+    await coord.create('/c/b', 1, { acl: rotated })
+    const tree = await (await sessionOf('deploy')).treeCache('/c')
+    await tree.publish({ a: undefined, b: undefined })
+    await tree.rollback(0)
+    assert.deepEqual(new Set(await aclAt('/c/a')), new Set(rotating))
+  })
+
   it('keeps the ACL that the application has set since', async () => {
     await coord.create('/c/opened', 1, { acl: ownerOnly })
     await coord.create('/c/closed', 1)
