@@ -60,6 +60,22 @@ describe('calls that are made together', () => {
     assert.deepEqual([await coord.exists('/a/line'), await coord.exists('/b/line')], [undefined, undefined])
   })
 
+  for (const [permits, isGranted] of [
+    [1, false],
+    [2, true],
+  ] as const)
+    test(`${isGranted ? 'let' : 'do not let'} tryAcquire pass while they queue for one of ${permits} permits`, async ({
+      fleet,
+      client,
+      coord,
+    }) => {
+      const both = Promise.all([client.lock('/l'), lease(client, '/a', permits)])
+      await fleet.advance(6)
+      assert.equal((await coord.exists('/a/line'))?.numChildren, 1)
+      assert.equal((await fleet.until(coord.semaphore('/a', permits).tryAcquire())) !== undefined, isGranted)
+      await fleet.until(both)
+    })
+
   for (const [permits, queues] of [
     [15, true],
     [16, false],
