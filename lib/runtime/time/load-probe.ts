@@ -12,7 +12,9 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 /** This is above the 16 ms resolution of timers on Windows. */
 const lateMs = 20
 const intervalMs = 250
-const idleIntervalMs = 3000
+/** The intervals of a leader whose recent probes were on time, with and without writes in the ensemble. */
+const calmIntervalMs = 2000
+const idleIntervalMs = 6000
 const windowMs = 30_000
 const probesPerWindow = windowMs / intervalMs
 /** A single stall, such as a breakpoint, counts for at most this many probes. */
@@ -36,6 +38,7 @@ export class LoadProbe implements LoopLoad {
   #role: Zab['role'] | undefined
   #startedAt = 0
   #count = 0
+  #lastZxid = 0n
   #late: { readonly at: number; readonly ms: number }[] = []
 
   constructor(clock: Clock) {
@@ -81,8 +84,10 @@ export class LoadProbe implements LoopLoad {
     // A slow disk does not slow a leader down, but it would delay the start of a successor's term.
     if (!isLeading && zab.storeSilenceMs > intervalMs) this.#late.push({ at: now, ms: 0 })
     this.#assess(now)
-    const isIdle = isLeading && this.level === undefined && this.#late.every(({ at }) => now - at > idleIntervalMs)
-    this.#probeAt(zab, isIdle ? now + this.#vary(idleIntervalMs) : at)
+    const isCalm = isLeading && this.level === undefined && this.#late.every(({ at }) => now - at > calmIntervalMs)
+    if (isCalm) at = now + this.#vary(zab.log.last === this.#lastZxid ? idleIntervalMs : calmIntervalMs)
+    this.#lastZxid = zab.log.last
+    this.#probeAt(zab, at)
   }
 
   #assess(now: number): void {
