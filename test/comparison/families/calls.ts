@@ -18,7 +18,8 @@ function recordEvents(handle: unknown): Set<string> | undefined {
   if (!(handle instanceof EventEmitter)) return undefined
   const events = new Set<string>()
   const names = 'added change elected ended failed invalid joined left missed removed update updated'
-  for (const name of names.split(' ')) handle.on(name, () => events.add(name))
+  // The handle's own `on` would warn of the events that belong to other handles.
+  for (const name of names.split(' ')) EventEmitter.prototype.on.call(handle, name, () => events.add(name))
   return events
 }
 
