@@ -36,20 +36,22 @@ describe('a session that is lost while calls are queued', () => {
     'job submissions': (client) => client.jobs('mails').submit(new Uint8Array(1)),
   }
   for (const [name, call] of Object.entries(kinds))
-    it(`fails only the ${name} that were in flight, and runs the rest in the next session @slow`, async () => {
-      const sessionTimeoutMs = 2000
-      await using fleet = await VirtualFleet.start({
-        members: 1,
-        join: { sessionTimeoutMs },
-        delayMs: { min: 10, max: 10 },
+    for (const losesReplies of [true, false])
+      it(`fails ${losesReplies ? `only the ${name} that were in flight` : `no ${name} if all replies have arrived`}, and runs the rest in the next session @slow`, async () => {
+        const sessionTimeoutMs = 2000
+        await using fleet = await VirtualFleet.start({
+          members: 1,
+          join: { sessionTimeoutMs },
+          delayMs: { min: 10, max: 10 },
+        })
+        const { client, process } = fleet.connect({ sessionTimeoutMs })
+        await fleet.until(client.exists('/c'))
+        // Jobs are submitted in batches of 100.
+        const all = Promise.allSettled(Array.from({ length: 150 }, () => call(client)))
+        await fleet.advance(losesReplies ? 5 : 45)
+        process.pause(2 * sessionTimeoutMs)
+        if (losesReplies) fleet.cut({ process })
+        const codes = (await fleet.until(all)).map((one) => (one.status === 'rejected' ? one.reason.code : 'done'))
+        assert.deepEqual(new Set(codes), new Set(losesReplies ? ['done', 'COORD_CONNECTION_LOSS'] : ['done']))
       })
-      const { client, process } = fleet.connect({ sessionTimeoutMs })
-      await fleet.until(client.exists('/c'))
-      // Jobs are submitted in batches of 100.
-      const all = Promise.allSettled(Array.from({ length: 150 }, () => call(client)))
-      await fleet.advance(45)
-      process.pause(2 * sessionTimeoutMs)
-      const codes = (await fleet.until(all)).map((one) => (one.status === 'rejected' ? one.reason.code : 'done'))
-      assert.deepEqual(new Set(codes), new Set(['done', 'COORD_CONNECTION_LOSS']))
-    })
 })
