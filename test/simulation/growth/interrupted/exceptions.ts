@@ -1,21 +1,24 @@
 /** The exceptions to the invariants of interrupted calls. Each quotes the guide that states it. */
 export const exceptions = {
-  lateSecond: ['recipes', 'A call can end up to a second late'],
-  releaseWaits: ['recipes', 'can last `requestTimeoutMs` in an outage, also in `withLock` and `runOnce`'],
-  emptySession: ['recipes', 'An aborted `openSession` can leave an empty session until it expires.'],
-  handoverOverruns: ['queues', 'a timed-out `take` waits up to `requestTimeoutMs`'],
+  lateSecond: ['timeouts', 'A timeout can be up to a second late'],
+  releaseWaits: [
+    'timeouts',
+    'In an outage, it can take `requestTimeoutMs`, which also delays `withLock` and `runOnce`',
+  ],
+  emptySession: ['timeouts', 'An aborted `openSession` can leave an empty session until it expires.'],
+  handoverOverruns: ['queues', 'a `take` can exceed its timeout by up to `requestTimeoutMs`'],
   handoverUnknown: [
     'queues',
-    'After `COORD_CONNECTION_LOSS`, `COORD_CLOSED`, an aborted `put`, or an abort in an outage, the value may have been delivered or lost.',
+    'The value may have been delivered or lost if a call rejects with `COORD_CONNECTION_LOSS` or `COORD_CLOSED`, if you abort a `put`, or if you abort a `take` during an outage.',
   ],
-  closeFailsItem: ['queues', 'or closes with `timeoutMs: 0` or while a `take` is claiming the item'],
+  closeFailsItem: ['queues', 'with `timeoutMs: 0`, or if the `take` has not resolved yet'],
   itemReturns: [
     'queues',
     'An item returns to the queue if its consumer calls `release()`, closes, crashes or loses its session.',
   ],
   permitKept: [
     'rate-limits',
-    'A call that an outage or `close()` interrupts may use up a permit, even if it times out.',
+    'A call that an outage or `close()` interrupts may have used up a permit, although it rejects or times out.',
   ],
   leftAlready: [
     'barriers',
