@@ -152,8 +152,8 @@ const busyBlockMs = 200
 const busySettledMs = 40_000
 const busyLayouts = {
   'default options': {},
-  '`yieldWhenBusy: true`': { yieldWhenBusy: true },
-  '`thread: true`': { thread: true },
+  yieldWhenBusy: { yieldWhenBusy: true },
+  thread: { thread: true },
 }
 
 async function measureBusy({ runs, progress, smoke }: Settings): Promise<readonly Row[]> {
