@@ -22,6 +22,7 @@ export const publishedWorkloads: Readonly<Record<string, Partial<Sampling>>> = {
   'network-delay': { seconds: 1.5, warmUpSeconds: 10 },
   failover: {},
   hang: once,
+  'busy-leader': once,
   crash: once,
   blocked: once,
   takeover: once,
