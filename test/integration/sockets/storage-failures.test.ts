@@ -96,7 +96,7 @@ const table: Readonly<Record<string, Readonly<Record<string, Scenario>>>> = {
       repairAfterRestart(world, kind, replacements['replaced by a backup']),
   },
 
-  'The same, and no other member can repair it.': {
+  'Data is damaged, and no other member can supply it.': {
     'a single member rejects and leaves the data unchanged': async (world, kind) => {
       const directory = newDirectory(world)
       await (await world.join({ storage: kind.create(directory) })).close()
@@ -115,7 +115,7 @@ const table: Readonly<Record<string, Readonly<Record<string, Scenario>>>> = {
     },
   },
 
-  'The directory is deleted, moved or overwritten with a backup while it is in use.': {
+  'The directory is deleted, moved or overwritten with an older copy while it is in use.': {
     ...forEachReplacement('a single member acknowledges no write and stops', async (world, kind, replace) => {
       const [directory, backup] = [newDirectory(world), newDirectory(world)]
       const coord = await world.join({ storage: kind.create(directory) })
