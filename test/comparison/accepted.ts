@@ -1,7 +1,34 @@
 /** The outcomes that may differ from the previous release. Empty this list after each release. */
 import type { Accepted } from './differences.ts'
 
+const rateLimitResults = {
+  'RateLimit.use': 'ok',
+  'RateLimit.tryTake': 'ok: true',
+  'RateLimit.status': 'ok',
+  'RateLimit.giveBack': 'ok: undefined',
+  'RateLimit.reset': 'ok: undefined',
+  'RateLimitAnswer.giveBack': 'ok: undefined',
+}
+
 export const accepted: readonly Accepted[] = [
+  ...Object.entries(rateLimitResults).flatMap(([call, result]): Accepted[] => [
+    {
+      scenario: /^calls . remote . move after a crash/,
+      key: call,
+      before: 'COORD_NO_QUORUM',
+      after: result,
+      scenariosMax: 1,
+      reason: 'a rate limit waits while its client reconnects',
+    },
+    {
+      scenario: /^calls . remote . move after a close/,
+      key: `${call}, ms until COORD_NO_QUORUM`,
+      before: [0, 0],
+      after: [1900, 2000],
+      scenariosMax: 1,
+      reason: "the closed member's HTTP server has no handler here, so the reconnect hangs, and the wait runs out",
+    },
+  ]),
   {
     scenario: /^contention .* small semaphore/,
     key: 'deadlock',
