@@ -16,7 +16,7 @@ describe('the commands that walk a tree', () => {
     ['tree', printTree, ['/t', '  a', '    1', '  c', '    3']],
     ['ls', listRecursively, ['/t/a', '/t/a/1', '/t/b', '/t/c', '/t/c/3']],
   ] as const) {
-    test(`${name} goes on after a folder that has disappeared`, async ({ coords: [coord] }) => {
+    test(`${name} continues after a folder that has disappeared`, async ({ coords: [coord] }) => {
       const remove = (method: string, path: string) =>
         method === 'children' && path === '/t/b' && coord.delete(path, { recursive: true })
       assert.deepEqual(await command(coord, '/t', remove), expected)
