@@ -105,7 +105,7 @@ for (const version of [oldestRelease, lastRelease]) {
       for (const index of [0, 1, 2]) await members.restart(held, index)
       await members.checkpoint()
       const line = new RegExp(
-        `^feature level ${version === oldestRelease ? 8 : 9} of 10, held back by m., m., m. \\(compatibleWith`,
+        `^feature level ${version === oldestRelease ? 8 : 10} of 11, held back by m., m., m. \\(compatibleWith`,
       )
       assert.match((await members.levelLine()) ?? '', line)
       for (const index of [0, 1, 2]) await members.restart(previous, index)
@@ -168,7 +168,7 @@ describe('an upgrade of the voters', () => {
     await members.restart(previous, 2)
     await members.coords[2]?.transferLeadership('m2')
     await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
-    assert.match((await members.levelLine()) ?? '', /^feature level 8 of 9, held back by m1 \(/)
+    assert.match((await members.levelLine()) ?? '', /^feature level 8 of 10, held back by m1 \(/)
   })
 
   it('lets an observer of the previous release restart, and names it in the status', async () => {
