@@ -1,12 +1,15 @@
 /**
- * Provokes the errors of `joinEnsemble`, does what each message says, and checks that the join then succeeds. The errors
- * whose remedy is a newer release are left out.
+ * Provokes the errors of `joinEnsemble`, does what each message says, and checks that the join then succeeds.
+ *
+ * sockets/other-ensembles.test.ts does the same for an old copy of a store. `COORD_SNAPSHOT_UNKNOWN` is left out, because
+ * no release reads a newer snapshot format.
  */
 import assert from 'node:assert/strict'
 import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { type Coord, type ErrorCode, type JoinOptions, setWarningHandler } from '../../../lib/index.ts'
+import { released } from '../../released/build.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { rejectsWithCause } from '../../support/stalls.ts'
@@ -199,6 +202,33 @@ describe('following the advice of', () => {
       machines.moveAside(machine)
       await machines.start(machine)
     })
+
+  for (const place of ['an ensemble', 'a store'])
+    test(`COORD_PROTOCOL for ${place} at a higher feature level: deploy a newer version`, async (machines) => {
+      const [first, second] = await machines.startFounders()
+      await first.create('/orders')
+      const machine = place === 'a store' ? 0 : 3
+      if (machine === 0) await first.close()
+      const earlier = await released('0.9.0')
+      const joining = earlier.joinEnsemble({
+        name: `m${machine}`,
+        listen: { port: machines.portOf(machine) },
+        peers: machines.peersOf(0, 1, 2),
+        storage: new earlier.FileStorage(machines.pathOf(machine)),
+      })
+      await assert.rejects(joining, { code: 'COORD_PROTOCOL', message: /deploy a newer version/ })
+      await assertOrders(await machines.start(machine))
+      await assertOrders(second)
+    })
+
+  test('COORD_PROTOCOL for a shared member with an old host: stop all processes first', async (machines) => {
+    const share = machines.folder()
+    await using host = await (await released('0.5.0')).joinEnsemble({ share })
+    await host.create('/orders')
+    await rejectsWith('COORD_PROTOCOL', machines.join({ share }), /stop all processes first/)
+    await host.close()
+    await assertOrders(await machines.join({ share }))
+  })
 
   test('COORD_ADDRESS_IN_USE and COORD_STORE_LOCKED', async (machines) => {
     const listen = { port: machines.portOf(0) }
