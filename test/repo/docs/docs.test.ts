@@ -33,7 +33,7 @@ describe('docs/reference/errors.md', () => {
   })
 
   it('lists the error codes that leave the outcome of an operation unknown', () => {
-    const [, sentence = ''] = /^After the following errors.*?: (.*?)\./m.exec(textOf('docs/reference/errors.md')) ?? []
+    const [, sentence = ''] = /^These codes never make.*?: (.*?)\./m.exec(textOf('docs/reference/errors.md')) ?? []
     const open = Object.entries(errorCodes).filter(([, { retryable }]) => !retryable)
     assert.equal(
       sentence,
