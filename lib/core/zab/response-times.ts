@@ -44,6 +44,11 @@ export class ResponseTimes {
     return Math.max(recentMs, this.#round === undefined ? 0 : now - this.#pingedAt)
   }
 
+  /** Whether a proposal is taking more than twice as long as the previous one, as when the learner has just frozen. */
+  isOverdue(now: number): boolean {
+    return this.ackMs(now) > 2 * this.#ackMs
+  }
+
   /** The time that the last timed proposal took to be stored, or the age of an unacknowledged proposal. */
   ackMs(now: number): number {
     return Math.max(this.#ackMs, this.#proposedAfter === undefined ? 0 : now - this.#proposedAt)

@@ -180,6 +180,37 @@ describe('a hand-over without a named successor @slow', () => {
     assert.equal(stage.leaders.length, 1)
   })
 
+  it('prefers voters that have stalled twice to a frozen voter that has missed a write', async () => {
+    await using stage = await start({ size: 5 })
+    const [leader, frozen, ...others] = stage.coords
+    await stage.ensemble.advance(5000)
+    for (const _ of [1, 2]) {
+      for (const coord of others) stage.ensemble.pause(coord, 700)
+      await stage.ensemble.advance(1000)
+    }
+    stage.ensemble.pause(frozen, 10_000)
+    await stage.ensemble.until(leader.create('/missed'))
+    await stage.ensemble.advance(10)
+    void codeOf(leader.transferLeadership())
+    await stage.ensemble.advance(100)
+    assert.equal(stage.leaders.length, 1)
+  })
+
+  it('passes over a busy voter that has stored the last write a moment before the other', async () => {
+    await using stage = await start()
+    const [leader, busy, idle] = stage.coords
+    stage.separate(leader, idle, 5)
+    await stage.ensemble.until(leader.create('/first'))
+    for (const _ of [1, 2, 3]) {
+      stage.ensemble.pause(busy, 700)
+      await stage.ensemble.advance(1000)
+    }
+    await stage.ensemble.until(leader.create('/last'))
+    await stage.ensemble.until(leader.transferLeadership())
+    await stage.ensemble.advance(100)
+    assert.deepEqual(stage.leaders, [idle.member.name])
+  })
+
   it('remembers a slow disk while nothing is written', async () => {
     await using stage = await start()
     const [leader, far, near] = stage.coords
