@@ -14,13 +14,16 @@ import type { Archive, BootstrapLease } from 'embedded-coord/ports'
 import { archiveSuite } from 'embedded-coord/suites'
 import pg from 'pg'
 import { withPageRunner } from '../../../lib/base/paged-call.ts'
-import { stop } from '../../support/children.ts'
+import { relocate, usePageProject } from '../../repo/docs/page-project.ts'
+import { snippetOf } from '../../repo/docs/pages.ts'
+import { kill, stop } from '../../support/children.ts'
 import { FaultyProxy } from '../../support/faulty-proxy.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { installAlone } from '../../support/install.ts'
 import { portOf } from '../../support/loopback.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
+import { ApiServer } from '../bootstrap-lease/api-server.ts'
 import { PostgresServer } from '../bootstrap-lease/postgres-server.ts'
 import { programPath, requireStore } from '../bootstrap-lease/programs.ts'
 import { followBackupGuide } from './backup-guide.ts'
@@ -178,6 +181,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
   let s3: ReturnType<typeof connectS3>
   let count = 0
   let proxy: FaultyProxy
+  const project = usePageProject('@aws-sdk/client-s3')
 
   before(async function () {
     requireStore(this, 'seaweedfs')
@@ -233,6 +237,29 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
   it('supports the procedures of the backup guide', function () {
     requireStore(this, 'postgres')
     return followBackupGuide((prefix) => s3Archive(s3, { bucket: 'shop', prefix }))
+  })
+
+  it('keeps the job that the manual’s program has submitted when its only replica is killed', async function () {
+    requireStore(this, 'kubernetes')
+    await using server = await ApiServer.create()
+    const location = JSON.stringify({ server: server.url, account: await server.deployExample('shop') })
+    const code = relocate(snippetOf('docs/operations/archive.md', '# The archive'), {
+      7400: 0,
+      "kubernetesLease('orders'": `kubernetesLease('orders', ${location}`,
+    })
+    const env = {
+      POD_IP: '127.0.0.1',
+      COORD_SECRET: 'for this test only',
+      HOME: project.folder(),
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`,
+      AWS_ACCESS_KEY_ID: 'test',
+      AWS_SECRET_ACCESS_KEY: 'test',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    }
+    const list = "console.log('waiting:', ...(await orders.list('waiting')).map(({ id }) => id))"
+    await kill((await project.start(`const order = { id: 'a' }\n${code}`, env)).process)
+    const next = await project.start(`const order = { id: 'b' }\n${code}\n${list}`, env)
+    assert.match(next.output(), /^waiting: a b$/m)
   })
 
   it('does not mistake a missing bucket for an empty archive', async () => {

@@ -1,8 +1,9 @@
-/** Runs the manual's lines for session stores and the dashboard in real frameworks, with their defaults. */
+/** Runs the manual's lines for sessions, routes and the dashboard in real frameworks, with their defaults. */
 import assert from 'node:assert/strict'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { operatorPage } from '../../../adapters/operator/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { relocate } from '../../repo/docs/page-project.ts'
 import { snippetOf, textOf } from '../../repo/docs/pages.ts'
 import { runSnippet } from '../../repo/docs/run-snippet.ts'
 import { listenOn } from '../../support/loopback.ts'
@@ -65,6 +66,41 @@ describe('the manual’s examples for web frameworks', () => {
         headers.cookie = response.headers.get('set-cookie')?.split(';')[0] ?? ''
       }
     })
+
+  it('reject the request of a lock’s previous holder in Express', async () => {
+    const [imports, send = '', receive] = snippetOf(
+      'docs/guides/fencing-tokens.md',
+      'Protecting an HTTP service',
+    ).split('\n\n')
+    const app = lib().express()
+    const ledger = { isClosed: false }
+    await runSnippet(`${imports}\n${receive}`, { app, ledger })
+    const request = relocate(send, { 'http://ledger.internal': await serve(app) })
+    const sendAsHolder = (fetch: (url: string, init: RequestInit) => unknown): Promise<unknown> =>
+      coord.withLock('/ledger', (lock) => runSnippet(`${imports}\n${request}`, { lock, fetch }))
+    const requests: Request[] = []
+    for (let holder = 0; holder < 2; holder += 1)
+      await sendAsHolder((url, init) => requests.push(new Request(url, init)))
+    // The second holder's request overtakes the first holder's.
+    const [older, newer] = requests as [Request, Request]
+    assert.deepEqual([(await fetch(newer)).status, ledger.isClosed], [204, true])
+    ledger.isClosed = false
+    assert.deepEqual([(await fetch(older)).status, ledger.isClosed], [409, false])
+  })
+
+  it('serve a job’s state and progress in Express, but not its value', async () => {
+    const app = lib().express()
+    const mails = coord.jobs('mails')
+    await runSnippet(snippetOf('docs/guides/jobs.md', 'Listing jobs'), { app, mails })
+    const url = `${await serve(app)}/mails/welcome`
+    assert.equal((await fetch(url)).status, 404)
+    await mails.work(async (_, run) => {
+      await run.report('half')
+      return (await fetch(url)).text()
+    })
+    const job = await mails.submit('private', { id: 'welcome' })
+    assert.equal(await job.result(), '{"state":"running","report":"half"}')
+  })
 
   const mounts: Record<string, (run: (scope: object) => Promise<unknown>) => Promise<RequestListener>> = {
     Fastify: async (run) => {

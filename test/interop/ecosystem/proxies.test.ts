@@ -1,7 +1,7 @@
 /** Tests every listener behind nginx, HAProxy and Caddy, using the configurations in examples/proxies. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
@@ -10,7 +10,10 @@ import { operatorPage } from 'embedded-coord/adapters/operator'
 import { connectZooKeeper, serveZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
+import { memberTls } from '../../integration/adapters/certificates.ts'
 import { until } from '../../integration/sockets/fixture.ts'
+import { relocate, usePageProject } from '../../repo/docs/page-project.ts'
+import { snippetOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
 import { Neighbour, type NeighbourOptions } from './program.ts'
@@ -24,18 +27,21 @@ function configured(file: string, port: number, application: number): string {
   return text.replaceAll('8080', `${port}`).replaceAll('3000', `${application}`)
 }
 
-const proxies: Readonly<Record<string, (port: number, application: number) => NeighbourOptions>> = {
-  nginx: (port, application) => ({
-    program: 'nginx',
-    port,
-    files: {
-      'nginx.conf': `daemon off; pid FOLDER/pid; error_log stderr; events {}
+const nginxWith = (port: number, site: string, files: NeighbourOptions['files'] = {}): NeighbourOptions => ({
+  program: 'nginx',
+  port,
+  files: {
+    ...files,
+    'nginx.conf': `daemon off; pid FOLDER/pid; error_log stderr; events {}
 http { access_log off; client_body_temp_path FOLDER/a; proxy_temp_path FOLDER/b; fastcgi_temp_path FOLDER/c;
 uwsgi_temp_path FOLDER/d; scgi_temp_path FOLDER/e;
-${configured('nginx-site.conf', port, application)} }`,
-    },
-    args: (folder) => ['-c', `${folder}/nginx.conf`, '-e', 'stderr'],
-  }),
+${site} }`,
+  },
+  args: (folder) => ['-c', `${folder}/nginx.conf`, '-e', 'stderr'],
+})
+
+const proxies: Readonly<Record<string, (port: number, application: number) => NeighbourOptions>> = {
+  nginx: (port, application) => nginxWith(port, configured('nginx-site.conf', port, application)),
   haproxy: (port, application) => ({
     program: 'haproxy',
     port,
@@ -102,6 +108,34 @@ for (const [name, optionsOf] of Object.entries(proxies))
       }
     })
   })
+
+describe('the manual’s `serveClients` behind nginx with TLS', () => {
+  const project = usePageProject()
+  const block = (index: number): string => snippetOf('docs/operations/proxies.md', '`serveClients` behind nginx', index)
+
+  it('confines a client with a valid token to its root, and rejects other clients', async function () {
+    requireProgram(this, 'nginx')
+    const [port = 0, application = 0] = await freePorts(2)
+    await project.start(`import { joinEnsemble } from 'embedded-coord'
+      const coord = await joinEnsemble()
+      const isValid = async (token) => token === 'valid'
+      ${relocate(block(0), { 3000: application })}
+      await coord.create('/shop/stock')`)
+    const tls = relocate(block(2), { 443: `127.0.0.1:${port}` }).replaceAll('/etc/nginx/tls', 'FOLDER')
+    const site = relocate(block(1), { ':3000': `:${application}`, 'listen 8080;': tls })
+    const certificate = { 'shop.crt': memberTls.cert.toString(), 'shop.key': memberTls.key.toString() }
+    await using _proxy = await Neighbour.start(nginxWith(port, site, certificate))
+    writeFileSync(`${project.folder()}/ca.crt`, memberTls.ca)
+    const code = `import { connect } from 'embedded-coord/client'
+      const url = 'wss://127.0.0.1:${port}/coord'
+      const client = await connect(url, { token: 'valid' })
+      await client.create('/stock/apples')
+      await client.close()
+      await connect(url, { token: 'expired' }).then((other) => other.close(), (error) => console.log(error.code))`
+    const client = await project.start(code, { NODE_EXTRA_CA_CERTS: 'ca.crt' })
+    assert.match(await client.end(), /^COORD_AUTH_FAILED$/m)
+  })
+})
 
 describe('an ensemble behind haproxy in TCP mode', () => {
   it('is reachable by members and ZooKeeper clients', async function () {

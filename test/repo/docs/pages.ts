@@ -34,7 +34,10 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   .filter((name) => name.endsWith('.md') && existsSync(join(root, name)))
 export const textOf = (page: string): string => readFileSync(join(root, page), 'utf8')
 
-/** Returns a code block of the section with this heading. `index` counts the section's blocks from 0. */
+/**
+ * Returns a code block of the section with this heading, or of the page's introduction for `# Title`. `index` counts the
+ * section's blocks from 0.
+ */
 export function snippetOf(page: string, heading: string, index = 0): string {
   const section = textOf(page)
     .split(/^##+ /m)
