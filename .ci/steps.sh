@@ -137,7 +137,7 @@ steps_of() {
       real_time npm run test:interop -- systems/
       ;;
     ecosystem)
-      needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium postgresql mariadb-server-core
+      needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium postgresql mariadb-server-core jq
       real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/ \
         --skip bullmq.test --skip redlock.test --skip rate-limiter-flexible.test
       ;;
