@@ -124,8 +124,8 @@ describe('a public method without a quorum @slow', () => {
 
   it('is listed in the manual if it waits', () => {
     const manual = readFileSync('docs/guides/timeouts.md', 'utf8')
-    const listed = manual.split('\n').filter((line) => /^- \*\*(?:Pending|Long-lived) calls/.test(line))
-    const isListed = (name: string) => new RegExp(`[\`.]${name.split('.')[1]}\``).test(listed.join())
+    const [listed = ''] = /^The following calls wait through an outage.*?(?=^\*\*)/ms.exec(manual) ?? []
+    const isListed = (name: string) => new RegExp(`[\`.]${name.split('.')[1]}\``).test(listed)
     assert.deepEqual(
       waiting.filter((name) => !isListed(name)),
       [],
