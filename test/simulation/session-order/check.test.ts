@@ -163,6 +163,22 @@ describe('the checker of a session’s guarantees', () => {
 
   it('accepts the unchanged run', () => assert.deepEqual(violationsOf(run), new Map()))
 
+  it('lets a stream repeat only its last transaction after a lost session, and only once', () => {
+    const isReported = (distance: number, repeats: number): boolean => {
+      const copy = new Copy(run)
+      const events = copy.all('stream').filter(ofAll)
+      const at = events.findIndex(
+        ({ zxid }, index) => index > 100 && [-1, 1].every((by) => events[index + by]?.zxid !== zxid),
+      )
+      // The events just before the repeat were still buffered when the session was lost.
+      for (const event of events.slice(at - 2)) Object.assign(event, { life: event.life + 1 })
+      for (let count = 0; count < repeats; count += 1)
+        copy.insertAfter(events[at + distance] as ClientRecord, events[at])
+      return violationsOf(copy.run).has('stream: event is doubled or out of order')
+    }
+    assert.deepEqual([isReported(0, 1), isReported(0, 2), isReported(1, 1)], [false, true, true])
+  })
+
   for (const [rule, corrupt] of Object.entries(corruptions))
     it(`detects: ${rule}`, () => {
       const copy = new Copy(run)

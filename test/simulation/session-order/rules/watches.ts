@@ -129,11 +129,17 @@ function checkOneShot(call: Call, progress: Progress, history: History, report: 
     report('event follows a reply that reflects it', call)
 }
 
+/** The most events that a stream can still have from its lost session: the reply to one pull. */
+const bufferedMax = 256
+
 export function checkStream({ records, end }: Observed, stream: StreamName, history: History, report: Report): void {
   const expected = history.eventsFor(stream)
-  let [next, isListing, life] = [0, true, 0]
+  let [next, isListing, life, sinceLoss, replaysLeft] = [0, true, 0, 0, 0]
   for (const record of records) {
     if (record.type !== 'stream' || record.stream !== stream) continue
+    sinceLoss = record.life === life ? sinceLoss + 1 : 0
+    replaysLeft = sinceLoss > bufferedMax ? 0 : replaysLeft + record.life - life
+    life = record.life
     if (record.change === 'gap' || record.change === 'synced') {
       isListing = record.change === 'gap'
       const synced = history.positionOf(record.zxid)
@@ -143,13 +149,16 @@ export function checkStream({ records, end }: Observed, stream: StreamName, hist
       let index = next
       while (index < expected.length && keyOf(expected[index] as PositionedChange) !== key) index += 1
       if (index === expected.length) {
-        // The next session repeats a transaction whose events were only partly delivered.
-        if (record.life === life) report('stream: event is doubled or out of order', record)
+        // Each new session may start again at the first event of the transaction that was being delivered.
+        const first = expected.findIndex(({ position }) => position === expected[next - 1]?.position)
+        if (replaysLeft > 0 && first >= 0 && keyOf(expected[first] as PositionedChange) === key) {
+          replaysLeft -= 1
+          next = first + 1
+        } else report('stream: event is doubled or out of order', record)
         continue
       }
       if (index > next) report('stream: event is lost', expected[next])
       next = index + 1
-      life = record.life
     }
   }
   if (end === undefined) return
