@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { zxidOf } from '../../../lib/base/zxid.ts'
 import type { SessionCall, SessionItem } from '../../../lib/ports/session-link.ts'
+import { until } from '../../support/until.ts'
 import { linkedSession } from './linked-session.ts'
 
 const at = (counter: number) => zxidOf(1, counter)
@@ -11,6 +12,9 @@ const resumes = (calls: readonly SessionCall[]) =>
 
 /** Waits for the next turn, because items that follow a reply are delivered only after its microtasks. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+const untilLost = ({ session }: ReturnType<typeof linkedSession>) =>
+  until('the session is lost', () => session.state === 'lost')
 
 describe('a session that replaces a lost session', () => {
   it('resumes watches from the last delivered zxid, even after two consecutive session losses', async () => {
@@ -22,6 +26,7 @@ describe('a session that replaces a lost session', () => {
     assert.equal(await watching, undefined)
     await turn()
     first.deliver(lost(7))
+    await untilLost(first)
 
     const second = linkedSession()
     second.session.watches.inherit(first.session.watches)
@@ -36,6 +41,7 @@ describe('a session that replaces a lost session', () => {
       result: { type: 'error', code: 'COORD_NO_QUORUM' },
       zxid: at(20),
     })
+    await untilLost(second)
     await turn()
     assert.equal(second.session.watches.seen, at(7))
 
@@ -48,6 +54,7 @@ describe('a session that replaces a lost session', () => {
     third.deliver({ kind: 'reply', id: again.id, result: { type: 'done' }, zxid: at(25) })
     await turn()
     third.deliver(lost(30))
+    await untilLost(third)
     assert.equal(third.session.watches.seen, at(30))
   })
 })

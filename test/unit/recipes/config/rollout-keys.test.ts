@@ -5,6 +5,7 @@ import { stableHash } from '../../../../lib/base/stable-hash.ts'
 import { type Coord, digestId, joinEnsemble, type TreeCache } from '../../../../lib/index.ts'
 import { Revisions } from '../../../../lib/recipes/config/revisions.ts'
 import { otherClient } from '../../../support/other-client.ts'
+import { until } from '../../../support/until.ts'
 
 const aclOf = (...users: string[]) =>
   users.map((user) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions: 'cdrwa' }))
@@ -30,19 +31,26 @@ describe('a rollout that a publisher may not read', () => {
 
   const hashes = async () => (await guest.getData('/c/.history')).data
 
+  /** Reads the owner's cache once it has the guest's publish, which waits only for the guest's own caches. */
+  async function ownersValues(...keys: string[]): Promise<unknown[]> {
+    const { stat } = await coord.getData('/c/.history')
+    await until("the owner's cache has the publish", () => tree.zxid >= stat.mzxid)
+    return keys.map((key) => tree.get(key))
+  }
+
   for (const key of ['', 'flag'])
     for (const isIncluded of [true, false])
       it(`is ${isIncluded ? 'cancelled if it has' : 'kept if it lacks'} the published key '${key}'`, async () => {
         await tree.rollOut({ secret: 2, ...(isIncluded && { [key]: 2 }) }, everyone)
         await guestTree.publish({ [key]: 3 })
-        assert.deepEqual([tree.get(key), tree.get('secret')], [3, isIncluded ? 1 : 2])
+        assert.deepEqual(await ownersValues(key, 'secret'), [3, isIncluded ? 1 : 2])
       })
 
   it('is cancelled by the publisher that recreates its deleted key', async () => {
     await tree.rollOut({ secret: 2 }, everyone)
     await coord.delete('/c/secret')
     await guestTree.publish({ secret: 3 })
-    assert.equal(tree.get('secret'), 3)
+    assert.deepEqual(await ownersValues('secret'), [3])
   })
 
   it('reveals only hashes of its keys, until the first publish after its end', async () => {
@@ -69,7 +77,7 @@ describe('a rollout that a publisher may not read', () => {
     assert.equal(await hashes(), undefined)
     await coord.setAcl('/c', aclOf('owner', 'guest'))
     await (await guest.cache('/c')).set(3)
-    assert.equal(tree.get(''), 3)
+    assert.deepEqual(await ownersValues(''), [3])
   })
 
   it('does not fail an unrelated publish that has begun before it, and may not delete it', async () => {
@@ -90,6 +98,6 @@ describe('a rollout that a publisher may not read', () => {
       })
     const racing = override(context, 'session', override(context.session, 'getData', getData))
     await new Revisions(racing, '/c').publish(new Map([['flag', new TextEncoder().encode('3')]]))
-    assert.deepEqual([tree.get('flag'), tree.get('secret')], [3, 2])
+    assert.deepEqual(await ownersValues('flag', 'secret'), [3, 2])
   })
 })
