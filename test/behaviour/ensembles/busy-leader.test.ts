@@ -5,7 +5,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import { leaderFirst, leaderOf } from '../../support/coords.ts'
 import { codeOf } from '../../support/outcomes.ts'
 
-async function start(options: { yieldWhenBusy?: boolean; size?: number } = {}) {
+async function start(options: { yieldWhenBusy?: boolean; size?: number; syncMs?: number } = {}) {
   const ensemble = await createTestEnsemble({
     size: 3,
     seed: 1,
@@ -29,6 +29,13 @@ async function start(options: { yieldWhenBusy?: boolean; size?: number } = {}) {
       await ensemble.sleep(ms + (gapMs ?? (ms / 9) * (0.5 + random.random())))
     }
   }
+  const stallTwice = async (targets: readonly Coord[]): Promise<void> => {
+    await ensemble.advance(5000)
+    for (const _ of [1, 2]) {
+      for (const coord of targets) ensemble.pause(coord, 700)
+      await ensemble.advance(1000)
+    }
+  }
   const separate = (one: Coord, other: Coord, ms: number): void => {
     ensemble.delay(one, other, ms)
     ensemble.delay(other, one, ms)
@@ -42,6 +49,7 @@ async function start(options: { yieldWhenBusy?: boolean; size?: number } = {}) {
     warnings,
     leaders,
     block,
+    stallTwice,
     separate,
     keepWriting,
     [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose](),
@@ -183,11 +191,7 @@ describe('a hand-over without a named successor @slow', () => {
   it('prefers voters that have stalled twice to a frozen voter that has missed a write', async () => {
     await using stage = await start({ size: 5 })
     const [leader, frozen, ...others] = stage.coords
-    await stage.ensemble.advance(5000)
-    for (const _ of [1, 2]) {
-      for (const coord of others) stage.ensemble.pause(coord, 700)
-      await stage.ensemble.advance(1000)
-    }
+    await stage.stallTwice(others)
     stage.ensemble.pause(frozen, 10_000)
     await stage.ensemble.until(leader.create('/missed'))
     await stage.ensemble.advance(10)
@@ -195,6 +199,34 @@ describe('a hand-over without a named successor @slow', () => {
     await stage.ensemble.advance(100)
     assert.equal(stage.leaders.length, 1)
   })
+
+  for (const call of ['transferLeadership', 'close', 'leave'] as const)
+    for (const syncMs of [2, 40])
+      it(`replaces a successor that turns out to be frozen in ${call}(), with syncs of ${syncMs} ms`, async () => {
+        await using stage = await start({ size: 5, syncMs })
+        const [leader, frozen, ...others] = stage.coords
+        await stage.ensemble.until(leader.create('/first'))
+        await stage.stallTwice(others)
+        stage.ensemble.pause(frozen, 10_000)
+        await stage.ensemble.until(leader.create('/missed'))
+        void codeOf(leader[call]())
+        await stage.ensemble.advance(80 + 8 * syncMs)
+        assert.equal(stage.leaders.length, 1)
+      })
+
+  for (const isFirst of [true, false])
+    it(`yields to a request for a stalled voter that arrives just ${isFirst ? 'before' : 'after'} it`, async () => {
+      await using stage = await start({ size: 5 })
+      const [leader, stalled, ...others] = stage.coords
+      await stage.ensemble.until(leader.create('/first'))
+      await stage.stallTwice(others)
+      stage.ensemble.pause(stalled, 300)
+      await stage.ensemble.until(leader.create('/missed'))
+      const names = isFirst ? [stalled.member.name, undefined] : [undefined, stalled.member.name]
+      await stage.ensemble.until(Promise.all(names.map((name) => leader.transferLeadership(name))))
+      await stage.ensemble.advance(100)
+      assert.deepEqual(stage.leaders, [stalled.member.name])
+    })
 
   it('passes over a busy voter that has stored the last write a moment before the other', async () => {
     await using stage = await start()

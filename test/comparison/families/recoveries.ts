@@ -151,6 +151,7 @@ function* transfers(): Iterable<Scenario> {
       async run(api, { seed }) {
         await using deployment = await deploy(api, seed, 'embedded')
         const { ensemble, coord, peer, third } = deployment
+        await ensemble.until(third.create('/first'))
         await ensemble.advance(5000)
         for (let stall = 0; stall < stallCount; stall += 1) {
           ensemble.pause(coord, 700)
@@ -158,7 +159,6 @@ function* transfers(): Iterable<Scenario> {
         }
         ensemble.pause(peer, 10_000)
         await ensemble.until(third.create('/missed'))
-        await ensemble.advance(20)
         const outcome = new CallOutcomes(ensemble)
         outcome.observe('transfer', () => third.transferLeadership())
         await ensemble.advance(20)
