@@ -214,6 +214,26 @@ describe('a hand-over without a named successor @slow', () => {
         assert.equal(stage.leaders.length, 1)
       })
 
+  for (const [busy, idle] of [
+    [1, 2],
+    [2, 1],
+  ] as const)
+    for (const [pauseMs, winner] of [
+      [150, idle],
+      [800, 1],
+    ] as const)
+      it(`gives voter ${winner} the lead if the prompt voter ${idle} pauses for ${pauseMs} ms during a write`, async () => {
+        await using stage = await start()
+        const { ensemble, coords } = stage
+        await stage.stallTwice([coords[busy]])
+        ensemble.pause(coords[idle], pauseMs)
+        void codeOf(coords[0].create('/pending'))
+        await ensemble.advance(1)
+        void codeOf(coords[0].transferLeadership())
+        await ensemble.advance(1000)
+        assert.deepEqual(stage.leaders, [coords[winner].member.name])
+      })
+
   for (const isFirst of [true, false])
     it(`yields to a request for a stalled voter that arrives just ${isFirst ? 'before' : 'after'} it`, async () => {
       await using stage = await start({ size: 5 })
