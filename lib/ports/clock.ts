@@ -31,6 +31,8 @@ export interface Clock {
   defer(callback: () => void): void
   /** Runs `callback` once the microtask queue is empty, before any I/O. */
   afterMicrotasks(callback: () => void): void
+  /** @internal On a virtual clock, runs `callback` once nothing advances the time, so that no timer can fire. */
+  onStandstill?(callback: () => void): void
   /** Sets whether pending timers keep the process alive. Called by `coord.ref()` and `coord.unref()`. */
   setRef(held: boolean): void
 }

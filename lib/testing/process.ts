@@ -139,6 +139,7 @@ export class VirtualProcess {
       setTimer: (delayMs, callback) => this.#setTimer(delayMs / rate, callback),
       defer: (callback) => this.#scheduler.schedule(0, () => this.enter('input', callback)),
       afterMicrotasks: (callback) => this.#scheduler.afterMicrotasks(callback),
+      onStandstill: (callback) => this.#scheduler.onStandstill(callback),
       setRef: () => {},
     }
   }

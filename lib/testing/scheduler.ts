@@ -46,6 +46,11 @@ export class Scheduler {
     this.#real.afterMicrotasks(callback)
   }
 
+  /** The real event loop turns only when no event is due and nothing advances the clock. */
+  onStandstill(callback: () => void): void {
+    this.#real.defer(callback)
+  }
+
   /** Advances the clock by `ms`, running all events that become due in order. */
   async advance(ms: number): Promise<void> {
     const until = this.#now + ms

@@ -22,7 +22,10 @@ export function isSwitching(context: RecipeContext): boolean {
   return context.session.outage?.aborted === false && leftMsOf(context) > 0
 }
 
-/** Waits while {@link isSwitching}. All calls of a client share one timer. */
+/**
+ * Waits while {@link isSwitching}. All calls of a client share one timer. The wait also ends if a virtual clock stands
+ * still, because a test that awaits a rejection directly would otherwise hang.
+ */
 export function untilSwitched(context: RecipeContext, signal?: AbortSignal): Promise<void> {
   const switched = switches.get(context.owner) ?? awaitSwitch(context)
   switches.set(context.owner, switched)
@@ -30,13 +33,18 @@ export function untilSwitched(context: RecipeContext, signal?: AbortSignal): Pro
 }
 
 async function awaitSwitch(context: RecipeContext): Promise<void> {
+  let isStandstill = false
   do {
     let stops: (() => void)[] = []
     const changed = new Promise<void>((resolve) => {
       stops = [context.onState(() => resolve()), whenAborted(context.session.outage, resolve)]
+      context.clock.onStandstill?.(() => {
+        isStandstill = true
+        resolve()
+      })
     })
     await atMost(context.clock, Math.ceil(leftMsOf(context)), changed)
     for (const stop of stops) stop()
-  } while (isSwitching(context))
+  } while (isSwitching(context) && !isStandstill)
   switches.delete(context.owner)
 }

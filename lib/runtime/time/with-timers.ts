@@ -10,6 +10,7 @@ export function withTimers(clock: Clock, setTimer: Clock['setTimer']): Clock {
     setTimer,
     defer: (callback) => clock.defer(callback),
     afterMicrotasks: (callback) => clock.afterMicrotasks(callback),
+    onStandstill: (callback) => clock.onStandstill?.(callback),
     setRef: (held) => clock.setRef(held),
   }
 }

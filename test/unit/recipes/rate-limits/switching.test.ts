@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { FallbackRateLimit } from '../../../../lib/recipes/rate-limits/fallback.ts'
 import type { RateLimit } from '../../../../lib/recipes/rate-limits/rate-limit.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { leaderFirst, leaderOf } from '../../../support/coords.ts'
@@ -80,6 +82,49 @@ describe("a member's rate limit @slow", () => {
       await ensemble.advance(8000)
       assert.equal((await ensemble.until(limit.status('ann'))).remaining, options.limit)
     })
+})
+
+describe('a rate limit call that a test awaits without advancing the clock', () => {
+  for (const fault of ['pause', 'silent crash', 'partition'])
+    it(`rejects if the leader closes after a voter's ${fault}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1, durable: true })
+      const [leader, own, other] = leaderFirst(ensemble.coords)
+      const limit = own.rateLimit('api', options)
+      const answer = await limit.use('ann')
+      if (fault === 'pause') ensemble.pause(other, 60_000)
+      else if (fault === 'partition') ensemble.partition([other], [leader, own])
+      else ensemble.crash(other, { silently: true })
+      await ensemble.until(leader.close())
+      const began = ensemble.now
+      for (const method of methods) assert.equal(await codeOf(limit[method]('ann')), 'COORD_NO_QUORUM')
+      assert.equal(await codeOf(answer.giveBack()), 'COORD_NO_QUORUM')
+      const fallback = new FallbackRateLimit(own.recipeContext(), 'fallback', { limit: 5, perMs: 1000 })
+      assert.equal(await codeOf(fallback.tryTake('ann')), 'COORD_NO_QUORUM')
+      assert.equal(ensemble.now, began)
+    })
+
+  it('rejects in a hand-over that takes time, and lets the next call wait', async () => {
+    await using ensemble = await startEnsemble()
+    const [leader, own] = leaderFirst(ensemble.coords)
+    const limit = own.rateLimit('api', options)
+    void codeOf(leader.transferLeadership())
+    while (own.state === 'connected') await ensemble.advance(1)
+    const earlier = codeOf(limit.use('ann'))
+    await ensemble.advance(1)
+    assert.equal(await earlier, 'COORD_NO_QUORUM')
+    assert.equal((await ensemble.until(limit.use('ann'))).remaining, options.limit - 1)
+  })
+
+  it('succeeds in a hand-over that takes no time', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
+    await ensemble.advance(3000)
+    const [leader, own] = leaderFirst(ensemble.coords)
+    const suspended = once(own, 'state')
+    void codeOf(leader.transferLeadership())
+    await suspended
+    assert.equal(own.state, 'suspended')
+    assert.equal(await own.rateLimit('api', options).tryTake('ann'), true)
+  })
 })
 
 describe("a remote client's rate limit @slow", () => {
