@@ -45,4 +45,12 @@ export const accepted: readonly Accepted[] = [
     scenariosMax: 3,
     reason: 'the first call after a stall is not written into an expired session',
   },
+  {
+    scenario: /^recoveries .* session that opens after 1300 ms/,
+    key: 'lost session',
+    before: true,
+    after: false,
+    scenariosMax: 2,
+    reason: 'a slowly opened session is renewed before its first lease ends',
+  },
 ]

@@ -169,9 +169,35 @@ function* transfers(): Iterable<Scenario> {
     }
 }
 
+/** A stall of the leader delays the opening of a session. The longer stall uses up most of the first lease. */
+function* openings(): Iterable<Scenario> {
+  for (const mode of ['embedded', 'remote'] as const)
+    for (const stallMs of [400, 1300])
+      yield {
+        name: `${mode} | session that opens after ${stallMs} ms`,
+        async run(api, { seed }) {
+          await using deployment = await deploy(api, seed, mode)
+          const { ensemble, client, third } = deployment
+          let isLost = false
+          // A heartbeat for another session may come in time by chance, so each round meets that timer in another phase.
+          for (let round = 1; round <= 6; round += 1) {
+            await ensemble.until(client.sync())
+            ensemble.pause(third, stallMs)
+            const session = await ensemble.until(client.openSession({ timeoutMs: 1500 }))
+            await ensemble.advance(3000)
+            isLost ||= session.state !== 'connected'
+            await ensemble.until(session.close())
+            await ensemble.advance(round * 370)
+          }
+          return { violations: { 'lost session': isLost } }
+        },
+      }
+}
+
 export function* scenarios(): Iterable<Scenario> {
   yield* stalls()
   yield* transfers()
+  yield* openings()
   for (const { name, mode, disruption } of disruptedModes)
     for (const [title, start] of Object.entries(applications))
       for (const [extra, add] of Object.entries(extras))
