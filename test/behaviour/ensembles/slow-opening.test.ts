@@ -17,3 +17,18 @@ describe('a session with a timeout of 1500 ms', () => {
       assert.notEqual(await ensemble.until(leader.exists('/node')), undefined)
     })
 })
+
+describe('a session whose own member stalls for most of its timeout while it opens', () => {
+  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8])
+    it(`survives with two round trips left, on seed ${seed}`, async () => {
+      await using ensemble = await createTestEnsemble({ seed, durable: true, networkDelayMs: 55, syncMs: 3 })
+      const [, follower] = leaderFirst(ensemble.coords)
+      await ensemble.advance(seed * 173)
+      const opening = follower.openSession({ timeoutMs: 2000 })
+      await ensemble.advance(0)
+      ensemble.pause(follower, 1800)
+      const session = await ensemble.until(opening)
+      await ensemble.advance(4000)
+      assert.equal(session.state, 'connected')
+    })
+})
