@@ -234,6 +234,21 @@ describe('a hand-over without a named successor @slow', () => {
         assert.deepEqual(stage.leaders, [coords[winner].member.name])
       })
 
+  it('replaces a successor that still answers pings while its disk stalls', async () => {
+    await using stage = await start({ size: 5, syncMs: 10 })
+    const { ensemble } = stage
+    const [leader, stalled, ...others] = stage.coords
+    await ensemble.until(leader.create('/first'))
+    await stage.stallTwice(others)
+    void codeOf(leader.create('/stored'))
+    await ensemble.advance(5)
+    ensemble.slowDisk(stalled, 3000)
+    await ensemble.until(leader.create('/missed'))
+    await ensemble.until(leader.transferLeadership(), 600)
+    await ensemble.advance(100)
+    assert.equal(stage.leaders.length, 1)
+  })
+
   for (const isFirst of [true, false])
     it(`yields to a request for a stalled voter that arrives just ${isFirst ? 'before' : 'after'} it`, async () => {
       await using stage = await start({ size: 5 })
