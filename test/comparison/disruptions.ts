@@ -17,6 +17,12 @@ export interface Deployment extends AsyncDisposable {
   readonly remote: RemoteClients | undefined
 }
 
+export async function makeLeader(ensemble: Pick<TestEnsemble, 'until' | 'advance'>, coord: Coord): Promise<void> {
+  if (coord.member.role !== 'leader') await ensemble.until(coord.transferLeadership(coord.member.name))
+  // The followers connect to the new leader.
+  await ensemble.advance(200)
+}
+
 export async function deploy(api: Api, seed: number, mode: Mode, sessionTimeoutMs = 10_000): Promise<Deployment> {
   const networkDelayMs = { min: 1, max: 3 }
   const ensemble = await api.createTestEnsemble({
@@ -28,9 +34,7 @@ export async function deploy(api: Api, seed: number, mode: Mode, sessionTimeoutM
     sessionTimeoutMs,
   })
   const [coord, peer, third] = ensemble.coords
-  if (third.member.role !== 'leader') await ensemble.until(third.transferLeadership(third.member.name))
-  // The followers connect to the new leader.
-  await ensemble.advance(200)
+  await makeLeader(ensemble, third)
   const remote = mode === 'remote' ? new RemoteClients(api, ensemble) : undefined
   const client = (await remote?.connect(coord, { sessionTimeoutMs })) ?? coord
   const dispose = () => ensemble[Symbol.asyncDispose]().finally(() => remote?.[Symbol.dispose]())

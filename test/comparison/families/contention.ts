@@ -1,10 +1,11 @@
-/** Three processes run tasks that each acquire several resources together. Nothing fails. */
+/** Three processes compete for locks and semaphores. Nothing fails. */
 import type { Client, Lock } from '../../../lib/index.ts'
-import { deploy } from '../disruptions.ts'
-import type { Scenario } from '../scenario.ts'
+import { deploy, makeLeader } from '../disruptions.ts'
+import { resultOf, type Scenario } from '../scenario.ts'
 
 const lease = (client: Client, path: string, permits: number) => client.semaphore(path, permits).acquire()
 
+/** The resources that each task acquires together. */
 const requests: Record<string, (client: Client, task: number) => Promise<Lock>[]> = {
   'two locks': (client) => [client.lock('/a'), client.lock('/b')],
   'two leases of one semaphore': (client) => [lease(client, '/a', 3), lease(client, '/a', 3)],
@@ -15,7 +16,40 @@ const requests: Record<string, (client: Client, task: number) => Promise<Lock>[]
   'a roomy semaphore and its own lock': (client, task) => [lease(client, '/a', 100), client.lock(`/b/${task}`)],
 }
 
+/** Request handlers shed load with `tryAcquire`, while a distant process waits for the same semaphore. */
+const polling: Scenario = {
+  name: 'a distant waiter among forty callers of tryAcquire',
+  async run(api, { seed }) {
+    const networkDelayMs = { min: 0.5, max: 2 }
+    await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true, networkDelayMs, syncMs: 5 })
+    const [far, follower, leader] = ensemble.coords
+    await makeLeader(ensemble, leader)
+    for (const near of [follower, leader]) {
+      ensemble.delay(near, far, 35)
+      ensemble.delay(far, near, 35)
+    }
+    const stop = new AbortController()
+    const pollers = Array.from({ length: 40 }, async (_, index) => {
+      while (!stop.signal.aborted) {
+        await ensemble.sleep(1 + index / 4)
+        const held = await (index % 2 ? follower : leader).semaphore('/a', 3).tryAcquire()
+        if (held !== undefined) await ensemble.sleep(2).then(() => held.release())
+      }
+    })
+    const wait = async () => (await far.semaphore('/a', 3).acquire({ timeoutMs: 700 })).release()
+    let isStarved = false
+    for (let round = 0; round < 6 && !isStarved; round += 1) {
+      await ensemble.advance(60)
+      isStarved = !(await ensemble.until(resultOf(wait))).startsWith('ok')
+    }
+    stop.abort()
+    await ensemble.until(Promise.all(pollers))
+    return { costs: { 'starved waiter': isStarved } }
+  },
+}
+
 export function* scenarios(): Iterable<Scenario> {
+  yield polling
   for (const mode of ['embedded', 'remote'] as const)
     for (const [title, request] of Object.entries(requests))
       yield {

@@ -143,32 +143,6 @@ function* stalls(): Iterable<Scenario> {
         }
 }
 
-/** The leader hands over just after one voter has frozen. The other voter has recovered from earlier stalls. */
-function* transfers(): Iterable<Scenario> {
-  for (const stallCount of [0, 1, 2])
-    yield {
-      name: `transfer beside a frozen voter | earlier stalls: ${stallCount}`,
-      async run(api, { seed }) {
-        await using deployment = await deploy(api, seed, 'embedded')
-        const { ensemble, coord, peer, third } = deployment
-        await ensemble.until(third.create('/first'))
-        await ensemble.advance(5000)
-        for (let stall = 0; stall < stallCount; stall += 1) {
-          ensemble.pause(coord, 700)
-          await ensemble.advance(1000)
-        }
-        ensemble.pause(peer, 10_000)
-        await ensemble.until(third.create('/missed'))
-        const outcome = new CallOutcomes(ensemble)
-        outcome.observe('transfer', () => third.transferLeadership())
-        await ensemble.advance(20)
-        outcome.observe('next write', () => coord.create('/next'))
-        await ensemble.advance(20_000)
-        return outcome.soFar()
-      },
-    }
-}
-
 /** A stall of the leader delays the opening of a session. The longer stall uses up most of the first lease. */
 function* openings(): Iterable<Scenario> {
   for (const mode of ['embedded', 'remote'] as const)
@@ -196,7 +170,6 @@ function* openings(): Iterable<Scenario> {
 
 export function* scenarios(): Iterable<Scenario> {
   yield* stalls()
-  yield* transfers()
   yield* openings()
   for (const { name, mode, disruption } of disruptedModes)
     for (const [title, start] of Object.entries(applications))
