@@ -66,7 +66,7 @@ const stalledDisk: Scenario = {
 
 /** A unit test expects a rate limit to reject after a failed hand-over, and does not advance the clock for it. */
 const awaitedRejection: Scenario = {
-  name: 'rate limit that is awaited while virtual time stands still',
+  name: 'rate limit that is awaited without advancing the clock',
   async run(api, { seed }) {
     await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true })
     const [leader, own, frozen] = ensemble.coords
