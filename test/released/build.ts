@@ -40,13 +40,14 @@ export const releaseCommits: Readonly<Record<string, string>> = {
   '0.7.0': '52e22e4bb31ae6230c22da26144e6d56e060e033',
   '0.8.0': '6e1022470b8cdbb893bfa56edbf7cb61e561b2b0',
   '0.9.0': 'bb674b58ebfd5a74405e23efb05ef9091e202364',
+  '0.10.0': '2a6fed8582dcd99e38e6c8c0fe7ec9fe9257bc0e',
 }
 
 /** The version of every release, oldest first. */
 export const releases: readonly string[] = Object.keys(releaseCommits)
 
 /** The release that a running ensemble upgrades from, member by member. */
-export const lastRelease = '0.9.0'
+export const lastRelease = '0.10.0'
 
 /** Lists `first` and all later releases. */
 export function releasesSince(first: string): readonly string[] {

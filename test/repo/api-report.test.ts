@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.9.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.9.0.txt')).digest('hex')
-    assert.equal(digest, '83d75f551521f4dae5c03ea86fefb10cc36c8d59a2b106c987ac0bd74df995c3')
+  it('uses a release 0.10.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.10.0.txt')).digest('hex')
+    assert.equal(digest, 'c6b166a13451937f3015f1946ec4fac5d9242e75f01a05f6371167be927a94eb')
   })
 })

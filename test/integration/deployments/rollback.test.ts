@@ -104,9 +104,8 @@ for (const version of [oldestRelease, lastRelease]) {
       await members.restart(previous, 0, 1, 2)
       for (const index of [0, 1, 2]) await members.restart(held, index)
       await members.checkpoint()
-      const line = new RegExp(
-        `^feature level ${version === oldestRelease ? 8 : 10} of 11, held back by m., m., m. \\(compatibleWith`,
-      )
+      // The last release has today's level, so the option holds nothing back.
+      const line = version === lastRelease ? /^$/ : /^feature level 8 of 11, held back by m., m., m. \(compatibleWith/
       assert.match((await members.levelLine()) ?? '', line)
       for (const index of [0, 1, 2]) await members.restart(previous, index)
       await members.assertComplete()
@@ -160,8 +159,10 @@ for (const version of [oldestRelease, lastRelease]) {
 }
 
 describe('an upgrade of the voters', () => {
+  const lastReleaseOfLowerLevel = '0.9.0'
+
   it('names the member that holds the level below that of an earlier leader', async () => {
-    const previous = await released(lastRelease)
+    const previous = await released(lastReleaseOfLowerLevel)
     await using members = new Members(await freePorts(3))
     await members.restart(holding(oldestRelease), 0, 1, 2)
     await members.restart(current, 0)
@@ -172,7 +173,7 @@ describe('an upgrade of the voters', () => {
   })
 
   it('lets an observer of the previous release restart, and names it in the status', async () => {
-    const previous = await released(lastRelease)
+    const previous = await released(lastReleaseOfLowerLevel)
     await using members = new Members(await freePorts(4), 3)
     await members.restart(previous, 0, 1, 2, 3)
     for (const index of [0, 1]) await members.restart(current, index)
