@@ -17,12 +17,11 @@ import { backOff } from '../common/waiting.ts'
 import { watchUntil } from '../common/watch-until.ts'
 import { afterCleanups } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
-import { enqueue } from './wait-queue.ts'
-import type { Invitation } from './wait-queue-order.ts'
+import { type EarlySteps, enqueue } from './wait-queue.ts'
 import type { WaiterNode } from './waiter-nodes.ts'
 
 /** The callbacks of {@link takeOrWait}. Each resolves with undefined if nothing is available. */
-interface ConsumerSteps<T> extends Pick<WaiterKind, 'tag'> {
+interface ConsumerSteps<T> extends Pick<WaiterKind, 'tag'>, EarlySteps<T | 'lost'> {
   /** The fast path, tried before enqueuing. `countWaiting` reads an upper bound on the number of queued consumers. */
   readonly takeAtOnce?: (session: RecipeSession, countWaiting: () => Promise<number>) => Promise<T | undefined>
   /**
@@ -30,8 +29,6 @@ interface ConsumerSteps<T> extends Pick<WaiterKind, 'tag'> {
    * node. Returns `lost` if that node is gone.
    */
   readonly takeFirst: (waiter: WaiterNode, watch: () => void) => Promise<T | 'lost' | undefined>
-  /** Like `takeFirst`, for an invited waiter. If it takes nothing, the waiter keeps its place. */
-  readonly takeInvited?: (waiter: WaiterNode, invitation: Invitation) => Promise<T | 'lost' | undefined>
   /**
    * Set if taking the resource frees quota, as consuming a queue item does. If the waiter node cannot be created
    * because the quota is exhausted, the consumer then polls `takeAtOnce` instead of failing.
@@ -44,7 +41,7 @@ export async function takeOrWait<T>(
   context: RecipeContext,
   queuePath: string,
   signal: AbortSignal | undefined,
-  { takeAtOnce, takeFirst, takeInvited, tag, freesSpace = false }: ConsumerSteps<T>,
+  { takeAtOnce, takeFirst, tag, freesSpace = false, ...early }: ConsumerSteps<T>,
 ): Promise<T> {
   const countWaiting = (session: RecipeSession): Promise<number> =>
     afterCleanups(context, session, queuePath, signal, () => childCount(session, queuePath, signal))
@@ -59,7 +56,7 @@ export async function takeOrWait<T>(
   let taken: T | 'lost' | undefined = takeAtOnce && (await tryImmediately())
   for (let polls = 0; taken === undefined || taken === 'lost'; ) {
     const kind = { allowsTies: true, tag, ...plain }
-    const waiter = await enqueue(context, queuePath, signal, kind, takeInvited).catch((error: unknown) => {
+    const waiter = await enqueue(context, queuePath, signal, kind, early).catch((error: unknown) => {
       if (!freesSpace || !hasCode(error, 'COORD_QUOTA_EXCEEDED')) throw error
     })
     if (waiter === undefined) {
