@@ -17,17 +17,19 @@ const restartMs = 60_000
 
 export class EnsembleWarnings {
   readonly #warn: (message: string, code: WarningCode) => void
+  readonly #yieldsWhenBusy: boolean
   /** When to report each current condition. Infinite once it has been reported. */
   #dueAt = new Map<string, number>()
 
-  constructor(warn: (message: string, code: WarningCode) => void) {
+  constructor(warn: (message: string, code: WarningCode) => void, yieldsWhenBusy = false) {
     this.#warn = warn
+    this.#yieldsWhenBusy = yieldsWhenBusy
   }
 
   check(cluster: string, explanation: Partial<MemberExplanation>, now: number): void {
     const previous = this.#dueAt
     this.#dueAt = new Map()
-    for (const { key, code, message, afterMs } of conditionsOf(cluster, explanation)) {
+    for (const { key, code, message, afterMs } of conditionsOf(cluster, explanation, this.#yieldsWhenBusy)) {
       const dueAt = previous.get(key) ?? now + afterMs
       this.#dueAt.set(key, now < dueAt ? dueAt : Number.POSITIVE_INFINITY)
       if (now >= dueAt) this.#warn(message, code)
@@ -38,6 +40,7 @@ export class EnsembleWarnings {
 function* conditionsOf(
   cluster: string,
   { otherEnsembles = [], missingLinks = [], placement, busyLeader }: Partial<MemberExplanation>,
+  yieldsWhenBusy: boolean,
 ): Generator<Condition> {
   for (const other of otherEnsembles) {
     const message = `${otherEnsembleText(cluster, other)}. ${otherEnsembleRemedy}`
@@ -48,7 +51,12 @@ function* conditionsOf(
     yield { key: `link ${pair.toSorted().join()}`, code: 'COORD_WARN_PARTIAL_PARTITION', message, afterMs: restartMs }
   }
   if (busyLeader !== undefined)
-    yield { key: 'busy', code: 'COORD_WARN_BUSY_LEADER', message: busyLeaderText(busyLeader), afterMs: 0 }
+    yield {
+      key: 'busy',
+      code: 'COORD_WARN_BUSY_LEADER',
+      message: busyLeaderText(busyLeader, yieldsWhenBusy),
+      afterMs: 0,
+    }
   if (placement?.risk !== undefined)
     yield { key: 'placement', code: 'COORD_WARN_PLACEMENT', message: placement.risk, afterMs: restartMs }
 }

@@ -93,6 +93,15 @@ describe('a busy leader @slow', () => {
     })
   }
 
+  it('warns once under a load that fluctuates around the threshold', async () => {
+    await using stage = await start()
+    const { ensemble, coords } = stage
+    // The share of blocked time in the last 30 s moves between about 30 and 60 %.
+    void stage.block(() => (ensemble.now % 20_000 < 10_000 ? coords[0] : undefined), 400)
+    await ensemble.advance(200_000)
+    assert.equal(stage.warnings.length, 1)
+  })
+
   const harmless: Record<string, (stage: Stage) => unknown> = {
     'is blocked for a quarter of the time': ({ block, coords }) => block(coords[0], 1250, 3750),
     'is blocked often, but briefly': ({ block, coords }) => block(coords[0], 15),
@@ -145,6 +154,7 @@ describe('a busy leader @slow', () => {
       void stage.block(leaderOf(stage.coords), 80)
       await stage.ensemble.advance(70_000)
       assert.deepEqual([stage.warnings.length, stage.leaders], [1, []])
+      assert.match(stage.warnings.join(), /with thread: true$/)
     })
 
   for (const [name, busyMs, changes] of [
