@@ -1,5 +1,6 @@
 /** A member that fills and drains job queues on request. Its arguments are its options as JSON, and its directory. */
 import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
@@ -72,7 +73,11 @@ const commands = {
     await coord.delete('/many', { recursive: true })
     return coord.measurements.read().znodes
   },
-  peakBytes: async (): Promise<number> => process.resourceUsage().maxRSS * 1024,
+  /** Leaves out the pages of mapped files, mostly the Node.js binary, because a container reclaims them. */
+  async peakBytes(): Promise<number> {
+    const status = await readFile('/proc/self/status', 'utf8').catch(() => '')
+    return (process.resourceUsage().maxRSS - Number(/^RssFile:\s*(\d+) kB/m.exec(status)?.[1] ?? 0)) * 1024
+  },
 }
 
 export type Commands = typeof commands
