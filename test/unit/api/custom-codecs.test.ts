@@ -58,9 +58,12 @@ describe('a custom codec', () => {
       7,
       {},
       ['a'],
+      [97, 'n', 110],
+      [97, 1.5],
       buffer,
       new DataView(buffer),
       Uint16Array.of(256),
+      Uint16Array.of(97, 256),
       Promise.resolve(),
     ]) {
       const client = coord.namespace('/', { valueEncoding: codecWith(() => output) })

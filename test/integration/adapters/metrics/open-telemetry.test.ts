@@ -5,6 +5,7 @@ import { joinEnsemble } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { metrics } from '../../../../adapters/metrics/definitions.ts'
+import { until } from '../../../support/until.ts'
 import { Collector, nameInPrometheus } from './otlp.ts'
 
 describe('observe with OpenTelemetry', () => {
@@ -92,5 +93,19 @@ describe('an OpenTelemetry series whose subject is gone', () => {
     for (const name of ['info', 'has_leader', 'voters', 'voters_reachable'])
       assert.deepEqual(await valuesOf(reader, name), [1], name)
     assert.ok(Number(await valuesOf(reader, 'clock_seconds')) >= closedAt)
+  })
+
+  it("keeps a closed member's clock running in every later collection", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const reader = new Collector()
+    observe(coord, new MeterProvider({ readers: [reader] }).getMeter('orders'))
+    await reader.metrics()
+    await ensemble.until(coord.close())
+    for (let collection = 1; collection <= 5; collection += 1) {
+      const previous = Date.now()
+      await until('the wall clock advances', () => Date.now() > previous)
+      assert.ok(Number(await valuesOf(reader, 'clock_seconds')) > previous / 1000, `collection ${collection}`)
+    }
   })
 })

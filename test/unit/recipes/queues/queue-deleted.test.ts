@@ -4,6 +4,7 @@ import type { Client } from '../../../../lib/coord/client.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { rejectsWith } from '../../../integration/sockets/fixture.ts'
 import { testWith } from '../../../support/with-fixture.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 import { observed } from '../fixture.ts'
 import { lateFollower } from '../late-follower.ts'
 
@@ -88,6 +89,32 @@ describe('a queue item', () => {
     const taken = await ensemble.until(Promise.all(waiting))
     assert.deepEqual(taken.map(({ value }) => value).sort(), ['one', 'two'])
   })
+
+  // A large value is read after the claim, so its take has another round trip in which the claim can be deleted.
+  for (const bytes of [10, 200_000])
+    it(`of ${bytes} bytes is not held without its claim, no matter when the claim is deleted @slow`, async () => {
+      await using fleet = await VirtualFleet.start({ members: 1, seed: 1, delayMs: { min: 5, max: 5 } })
+      const { client } = fleet.connect()
+      const coord = fleet.machine.coord as Client<unknown>
+      const outcomes = new Set<boolean>()
+      for (let afterMs = 0; afterMs < 30; afterMs += 2) {
+        const queue = `/queue${afterMs}`
+        await fleet.until(client.queue(queue).put(new Uint8Array(bytes)))
+        await fleet.until(coord.create(`${queue}/taken`))
+        const [name] = (await fleet.until(coord.getChildren(`${queue}/items`))).children
+        const claim = `${queue}/items/${name}/taken`
+        const taking = client.queue(queue).take()
+        while ((await fleet.until(coord.exists(claim))) === undefined) await fleet.advance(1)
+        await fleet.advance(afterMs)
+        await fleet.until(coord.multi([claim, `${queue}/taken/${name}`].map((path) => ({ type: 'delete', path }))))
+        const item = await fleet.until(taking)
+        await fleet.advance(100)
+        const stat = await fleet.until(coord.exists(claim))
+        assert.equal(item.held, stat?.czxid === item.token, `deleted ${afterMs} ms after the claim`)
+        outcomes.add(item.held)
+      }
+      assert.ok(outcomes.has(false))
+    })
 
   it('is either returned to the caller or left for other consumers, no matter when take() is aborted @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 3, valueEncoding: 'utf8' })

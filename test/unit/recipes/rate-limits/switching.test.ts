@@ -45,6 +45,15 @@ describe("a member's rate limit @slow", () => {
         await assertUndisturbed(ensemble, coords[index].rateLimit('api', options), () => coords[0][call]())
       })
 
+  it('serves a member throughout each of several hand-overs', async () => {
+    await using ensemble = await startEnsemble()
+    const [own] = ensemble.coords
+    for (const name of ['first', 'second', 'third']) {
+      await assertUndisturbed(ensemble, own.rateLimit(name, options), () => own.transferLeadership())
+      await ensemble.advance(3000)
+    }
+  })
+
   for (const way of ['crash', 'partition', 'close'])
     it(`rejects without any wait once a ${way} has ended the quorum`, async () => {
       await using ensemble = await startEnsemble()
@@ -144,6 +153,15 @@ describe("a remote client's rate limit @slow", () => {
         event === 'reconnect' ? fleet.cut(process) : leader.transferLeadership(),
       )
     })
+
+  it('serves every call during each of several hand-overs', async () => {
+    await using fleet = await VirtualFleet.start({ members: 3, seed: 1, delayMs })
+    const { process, leader } = await connectTo(fleet)
+    for (const name of ['first', 'second', 'third']) {
+      await assertUndisturbed(fleet, process.client.rateLimit(name, options), () => leader.transferLeadership())
+      await fleet.advance(3000)
+    }
+  })
 
   for (const lost of ['its member', "its member's quorum"])
     it(`stops waiting for a hand-over as soon as ${lost} is gone`, async () => {

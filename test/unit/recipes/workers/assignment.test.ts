@@ -87,6 +87,15 @@ describe('task assignment', () => {
     assert.deepEqual([...loads.values()], [4, 12, 24])
   })
 
+  it('sticky: moves no task to another name when a namesake joins', () => {
+    const namesOf = (workers: readonly AssignableWorker[]): (string | undefined)[] =>
+      assign('sticky', tasks(60), workers).map(({ to }) => workers.find(({ id }) => id === to)?.name)
+    const three = ['a', 'b', 'c'].map((name) => ({ ...worker(`${name}1`), name }))
+    const four = [...three, { ...worker('a2'), name: 'a' }]
+    assert.deepEqual(namesOf(four), namesOf(three))
+    assert.equal(new Set(assign('sticky', tasks(60), four).map(({ to }) => to)).size, 4)
+  })
+
   it('sticky: returns tasks to a restarted worker, and never moves tasks off a live worker', () => {
     const three = [worker('a'), worker('b'), worker('c')]
     const before = settle('sticky', tasks(30), three)
