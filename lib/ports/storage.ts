@@ -8,7 +8,9 @@ export interface LogRecord {
   readonly bytes: Uint8Array
 }
 
-/** The replicated state at one zxid, split into opaque chunks. */
+/**
+ * The replicated state at one zxid, split into opaque chunks. A chunk usually has about 64 KiB, but can have 2 MiB.
+ */
 export interface Checkpoint {
   /** The last zxid that the checkpoint includes. */
   readonly zxid: bigint
@@ -26,7 +28,10 @@ export interface StagedChunks {
   readonly chunks: readonly Uint8Array[]
 }
 
-/** A set of changes that {@link Storage.commit} applies atomically. */
+/**
+ * A set of changes that {@link Storage.commit} applies atomically. It is plain data, which `structuredClone` and
+ * `postMessage` can copy. Do not transfer its buffers, because they may hold other data too.
+ */
 export interface StorageChange {
   /** Erases the store, even if it is damaged, before applying the rest of the change. */
   readonly reset?: boolean | undefined
@@ -34,7 +39,10 @@ export interface StorageChange {
   readonly values?: ReadonlyMap<string, Uint8Array | undefined> | undefined
   /** Drops every record whose `last` is above this zxid, before `append` takes effect. */
   readonly truncateAfter?: bigint | undefined
-  /** Stages part of the next checkpoint. Staged chunks have no effect until a change sets `checkpoint`. */
+  /**
+   * Stages part of the next checkpoint. Staged chunks have no effect until a change sets `checkpoint`. They must outlast
+   * the changes in between, but need not survive `open` or `readBack`, after which the member stages from index 0.
+   */
   readonly stage?: StagedChunks | undefined
   /** Replaces the checkpoint with the staged chunks, including those staged by this change. */
   readonly checkpoint?: { readonly zxid: bigint; readonly chunks: number } | undefined
@@ -53,7 +61,10 @@ export interface StoredState {
   readonly values: ReadonlyMap<string, Uint8Array>
   /** The current checkpoint, if there is one. */
   readonly checkpoint: Checkpoint | undefined
-  /** The log records, contiguous and in ascending zxid order. */
+  /**
+   * All log records that have not been dropped, in ascending zxid order. Zxids have gaps, so they cannot show that a
+   * record is missing. A store that can lose single records must number them itself; a transactional database need not.
+   */
   readonly records: readonly LogRecord[]
 }
 
@@ -72,14 +83,16 @@ export type ChunkTaker = (chunk: Uint8Array, total: number) => Promise<void>
  * - `commit` applies one change atomically. The caller waits for each commit before starting the next. If `durable` is
  *   true, a resolved commit has been synced and survives a crash of the process or the machine.
  * - After a rejected `commit`, the change is stored completely or not at all. The caller writes nothing more until it
- *   has called `open` again on the same instance, which is allowed only after a failure.
+ *   has read the same instance again. It tries `readBack` if that exists, and calls `open` if the store then still
+ *   fails. A second `open` follows only a failure. It must reconnect if necessary, and not be stopped by its own lock.
  * - `open` reads and verifies everything. It rejects with `CoordError` COORD_STORE_DAMAGED if a record is damaged,
  *   missing or out of order, and never skips a record. It silently discards a torn final change whose commit never
  *   resolved. If another process is using the store, it rejects with COORD_STORE_LOCKED.
  * - A change applies its parts in the order of the fields of {@link StorageChange}. Zxids need all 63 bits. Names may be
  *   any string, and bytes may be empty, several MiB long, or a view of a larger buffer.
  * - `close` may be called before `open`. A closed instance rejects `open` and `commit`.
- * - A damaged store accepts only a change with `reset`, which replaces all its contents.
+ * - A damaged store accepts only a change with `reset`, which replaces all its contents. The member commits that change
+ *   on the instance whose `open` has rejected, so keep the lock until `close` if the damage allows it.
  * - The caller does not modify bytes after passing them in. Returned bytes belong to the caller.
  */
 export interface Storage {
@@ -90,7 +103,8 @@ export interface Storage {
   readonly durable: boolean
   /**
    * Opens the store, verifies its integrity and returns the stored state. If the `take` callback is given, the adapter
-   * may pass each checkpoint chunk to the callback instead of including the chunks in the result.
+   * may pass each checkpoint chunk to the callback instead of including the chunks in the result. It then still returns
+   * the checkpoint, with an empty `chunks`.
    */
   open(take?: ChunkTaker): Promise<StoredState>
   /**
@@ -98,7 +112,8 @@ export interface Storage {
    * never during a commit.
    *
    * A member calls it to rebuild its state from the store when the replicas have diverged and no majority of them
-   * agrees. If the adapter omits this method, an operator has to restart the member instead.
+   * agrees. If the adapter omits this method, an operator has to restart the member instead. A member also calls it
+   * after a failed commit, so it must read the store itself, and not a cache.
    */
   readBack?(take?: ChunkTaker): Promise<StoredState>
   /** Applies a change atomically. If `durable` is true, resolves only after the change is synced. */
@@ -111,7 +126,7 @@ export interface Storage {
   close(): Promise<void>
 }
 
-/** The disk space of a store, in bytes. */
+/** The disk space of a built-in store, in bytes. A custom store does not report it, and so has no disk budget. */
 export interface StorageSpace {
   readonly freeBytes: number
   /** The size of the store's own files. */
