@@ -8,13 +8,24 @@ import { type BigIntStats, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { isAbsent } from '../base/system-errors.ts'
 
+/** A port, socket or directory at which a member is reached, by which the next process finds its predecessor. */
 export interface Endpoint {
+  /**
+   * A nonempty name that a restarted member gets again, and that no unrelated member on this machine has. Name a TCP
+   * port as the built-in servers do, for example `port 7400`.
+   */
   readonly name: string
-  /** Whether the member can still be reached at this endpoint. */
+  /**
+   * Whether the member can still be reached at this endpoint. If not, a newer process with the same `name` waits for
+   * this member's locks, and may then make it close.
+   */
   readonly isOpen: () => boolean
   /** @deprecated Ignored. */
   readonly earlierName?: string | undefined
 }
+
+export const isEndpoint = ({ name, isOpen }: Partial<Endpoint>): boolean =>
+  typeof name === 'string' && name !== '' && typeof isOpen === 'function'
 
 interface ListeningServer {
   readonly listening: boolean

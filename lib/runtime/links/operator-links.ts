@@ -23,11 +23,53 @@ import { readHandshake, type Secrets } from './handshake.ts'
 /** The purpose of an operator connection: `ask` for operator requests, or `session` for a client session. */
 export type OperatorPurpose = 'ask' | 'session'
 
-/**
- * The value that an operator client sends in the address field. It cannot collide with a member's address, which starts
- * with a scheme.
- */
+/** The values that an operator client sends in the fields `address` and `id`. */
 const operatorAddress = 'operator'
+const operatorId = memberIdFrom('0'.repeat(32))
+
+/** The address alone proves nothing, because a custom transport may allow it for a member. */
+export const isOperator = ({ address, id }: Introduction): boolean => address === operatorAddress && id === operatorId
+
+/**
+ * Recognizes operator clients on a transport that does not mark them. Returns a view of `connection` for a member's
+ * link. If the first frame is an operator's hello, the view reports that it has closed, and `divert` takes over.
+ */
+export function divertingOperators(connection: Connection, divert: (connection: Connection) => void): Connection {
+  let target: ConnectionHandlers
+  let isFirst = true
+  const viewWith = (open: Connection['open']): Connection => ({
+    remoteAddress: connection.remoteAddress,
+    certificate: connection.certificate,
+    get bufferedBytes(): number {
+      return connection.bufferedBytes
+    },
+    open,
+    admit: () => connection.admit?.(),
+    send: (bytes, written) => connection.send(bytes, written),
+    close: (reason) => connection.close(reason),
+  })
+  const frame = (bytes: Uint8Array): void => {
+    if (isFirst && isFromOperator(bytes)) {
+      target.closed('the peer is an operator client')
+      divert(viewWith((handlers) => (target = handlers)))
+    }
+    isFirst = false
+    target.frame(bytes)
+  }
+  return viewWith((handlers) => {
+    target = handlers
+    connection.open({ frame, receiving: () => target.receiving?.(), closed: (reason) => target.closed(reason) })
+  })
+}
+
+function isFromOperator(bytes: Uint8Array): boolean {
+  try {
+    const frame = readHandshake(bytes)
+    return frame.type === 'hello' && isOperator(frame)
+  } catch {
+    return false
+  }
+}
 
 /** The maximum number of unauthenticated connections. Beyond it, the oldest connection is closed. */
 const unauthenticatedMax = 16
@@ -53,7 +95,8 @@ export class OperatorLinks {
     this.#admitted = admitted
   }
 
-  accept(connection: Connection): void {
+  /** If `notReadyReason` is given, the peer may turn out to be a member, which is then turned away with it. */
+  accept(connection: Connection, notReadyReason?: string): void {
     const { secrets, clock, entropy, introduce, timeoutMs } = this.#options
     const self: Introduction = { ...introduce(), ...freshParts(entropy) }
     let dialer: Introduction | undefined
@@ -65,7 +108,8 @@ export class OperatorLinks {
         if (frame.type === 'hello' && dialer === undefined) {
           const { type: _, ...peer } = frame
           dialer = peer
-          if (peer.version !== protocolVersion || peer.address !== operatorAddress) handshake.reject('version')
+          if (notReadyReason !== undefined && !isOperator(peer)) connection.close(notReadyReason)
+          else if (peer.version !== protocolVersion || peer.address !== operatorAddress) handshake.reject('version')
           else handshake.send({ type: 'welcome', ...self, proof: secrets.welcome(peer, self) })
         } else if (frame.type === 'proof' && dialer !== undefined) {
           if (secrets.common(frame.proof, 'dialer', dialer, self) === undefined) handshake.reject('secret')
@@ -78,6 +122,7 @@ export class OperatorLinks {
       },
       closed: () => this.#unauthenticated.delete(connection),
     })
+    handshake.open()
   }
 }
 
@@ -90,7 +135,7 @@ interface OperatorHandshakeOptions extends Omit<OperatorLinksOptions, 'introduce
  */
 export function handshakeWithMember(connection: Connection, options: OperatorHandshakeOptions): Promise<Connection> {
   const { secrets, clock, entropy, purpose, timeoutMs } = options
-  const about = { id: memberIdFrom('0'.repeat(32)), name: purpose, address: operatorAddress, cluster: '' }
+  const about = { id: operatorId, name: purpose, address: operatorAddress, cluster: '' }
   const self: Introduction = { ...about, features: featureLevel, ...freshParts(entropy) }
   return new Promise((resolve, reject) => {
     const fail = (code: 'COORD_ACCESS_DENIED' | 'COORD_PROTOCOL' | 'COORD_CONNECTION_LOSS', reason: string): void =>
@@ -114,6 +159,7 @@ export function handshakeWithMember(connection: Connection, options: OperatorHan
       },
       closed: (reason) => fail('COORD_CONNECTION_LOSS', reason),
     })
+    handshake.open()
     handshake.send({ type: 'hello', ...self })
   })
 }
@@ -153,7 +199,11 @@ class OperatorHandshake {
     this.#clock = clock
     this.#handlers = handlers
     this.#timer = clock.setTimer(timeoutMs, () => connection.close('the handshake took too long'))
-    connection.open({ frame: (bytes) => this.#onFrame(bytes), closed: (reason) => this.#onClosed(reason) })
+  }
+
+  /** Starts receiving. A transport may deliver its buffered frames inside this call. */
+  open(): void {
+    this.#connection.open({ frame: (bytes) => this.#onFrame(bytes), closed: (reason) => this.#onClosed(reason) })
   }
 
   send(frame: HandshakeFrame): void {
