@@ -1,7 +1,12 @@
-/** The `embedded-coord` command as a function, for applications that ship as a single executable. */
+/** The `embedded-coord` command as a function, for a single executable, or for custom adapters. */
+import { checkOptions } from '../../lib/api/options/checks.ts'
+import { checkTransport } from '../../lib/api/options/join-option-checks.ts'
 import { isCompiledBunBinary } from '../../lib/system/platform.ts'
+import type { CliAdapters } from './command.ts'
 import { UsageError } from './exits.ts'
 import { runAsProcess } from './process.ts'
+
+export type { CliAdapters }
 
 /**
  * Runs the command-line tool in place of the application, as `embedded-coord ...args` would. It uses this process's
@@ -9,21 +14,38 @@ import { runAsProcess } from './process.ts'
  *
  * Call it before the application starts anything, because the `lock` command starts the executable a second time.
  * @param args - The last arguments of this process's command line, such as `['status', '--json']`.
+ * @param adapters - The application's custom transport and store, if it has any.
  * @example
  * if (process.argv[2] === 'coord') await runCli(process.argv.slice(3))
+ * @example
+ * await runCli(process.argv.slice(2), { transport: new MyTransport(), storage: (file) => new MyStorage(file) })
  */
-export async function runCli(args: readonly string[]): Promise<number> {
+export async function runCli(args: readonly string[], adapters: CliAdapters = {}): Promise<number> {
   if (!Array.isArray(args) || args.some((arg) => typeof arg !== 'string'))
     throw new TypeError('runCli expects an array of strings, such as process.argv.slice(3)')
-  return await runAsProcess(args, () => argumentsBefore(args))
+  checkOptions('runCli', adapters, ['transport', 'storage'])
+  checkTransport(adapters.transport)
+  if (adapters.storage !== undefined && typeof adapters.storage !== 'function')
+    throw new TypeError('the storage of runCli must be a function, such as (file) => new MyStorage(file)')
+  const before = argumentsBefore(args)
+  const selfArguments = (): readonly string[] => {
+    if (before !== undefined) return before
+    throw new UsageError("this command needs runCli to receive the end of the process's own command line")
+  }
+  const isCustom = (adapters.transport ?? adapters.storage) !== undefined
+  const placeholder = isCustom ? ['node', 'YOUR_RUNCLI_SCRIPT'] : undefined
+  const program = before ? [isSingleExecutable() ? process.execPath : process.argv0, ...before] : placeholder
+  return await runAsProcess(args, selfArguments, { adapters, program })
 }
 
-/** Returns the arguments with which `process.execPath` reaches the same call of `runCli` again. */
-function argumentsBefore(args: readonly string[]): readonly string[] {
+/**
+ * Returns the arguments with which `process.execPath` reaches the same call of `runCli` again, or undefined if `args`
+ * is not the end of this process's command line.
+ */
+function argumentsBefore(args: readonly string[]): readonly string[] | undefined {
   const [, script, ...given] = process.argv
   const start = given.length - args.length
-  if (script === undefined || args.some((arg, index) => arg !== given[start + index]))
-    throw new UsageError("this command needs runCli to receive the end of the process's own command line")
+  if (script === undefined || args.some((arg, index) => arg !== given[start + index])) return undefined
   const before = given.slice(0, start)
   return isSingleExecutable() ? before : [...process.execArgv, script, ...before]
 }

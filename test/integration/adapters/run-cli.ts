@@ -1,4 +1,5 @@
 /** Runs a CLI command in-process, and captures its output. */
+import type { CliAdapters } from '../../../adapters/cli/index.ts'
 import { run } from '../../../adapters/cli/run.ts'
 
 export interface Said {
@@ -16,6 +17,7 @@ export async function runCli(
   words: readonly string[],
   environment: NodeJS.ProcessEnv,
   isTerminal = true,
+  custom: { readonly adapters?: CliAdapters; readonly program?: readonly string[] } = {},
 ): Promise<Said> {
   const texts = { out: '', error: '', text: '' }
   const to = (stream: 'out' | 'error') => (data: string | Uint8Array) => {
@@ -23,5 +25,8 @@ export async function runCli(
     texts[stream] += text
     texts.text += text
   }
-  return { code: await run(words, environment, { out: to('out'), error: to('error'), isTerminal }), ...texts }
+  return {
+    code: await run(words, environment, { out: to('out'), error: to('error'), isTerminal, ...custom }),
+    ...texts,
+  }
 }
