@@ -111,8 +111,8 @@ export function bootstrapSuite({ test, factory }: BootstrapSuiteOptions): void {
     await fixture.fail()
     // Read through a new adapter. An existing adapter could legitimately return a stale cached value instead of
     // failing.
-    await assert.rejects(fixture.lease().read(neverAborted()), Error)
-    await assert.rejects(replace(lease, 'first', 'second'), Error)
+    await assert.rejects(fixture.lease().read(neverAborted()), Error, 'read must not report an outage as undefined')
+    await assert.rejects(replace(lease, 'first', 'second'), Error, 'replace must not report an outage as false')
     await fixture.recover()
     await expectText(lease, 'first')
     assert.equal(await replace(lease, 'first', 'third'), true)

@@ -36,10 +36,12 @@ export function skippable(test: TestFunction, name: string, run: () => Promise<v
   })
 }
 
-const patienceMs = 5_000
-
 /** Polls until `condition` holds. On timeout, fails with `description` in the message. */
-export async function eventually(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+export async function eventually(
+  description: string,
+  condition: () => boolean | Promise<boolean>,
+  patienceMs: number = 5_000,
+): Promise<void> {
   const deadline = performance.now() + patienceMs
   while (!(await condition())) {
     assert(performance.now() < deadline, `condition not met within ${patienceMs} ms: ${description}`)

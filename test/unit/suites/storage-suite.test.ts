@@ -3,6 +3,7 @@ import { MemoryLevel } from 'memory-level'
 import { levelStorage } from '../../../adapters/storage-level/index.ts'
 import type { Storage, StorageChange, StoredState } from '../../../lib/ports/index.ts'
 import { type StorageFixture, storageSuite } from '../../../lib/suites/index.ts'
+import { Database } from '../../integration/adapters/custom-adapters.ts'
 import { FaultyLevel } from '../../integration/adapters/faulty-level.ts'
 import { expectKilled } from './run-suite.ts'
 
@@ -108,6 +109,73 @@ const mutants: [what: string, killer: string, mutate: (sound: Storage) => Partia
     () => ({ close: async () => {} }),
   ],
   [
+    'records that are stored with the rest of their buffers',
+    'records and chunks that are subarrays are stored without the rest of their buffers',
+    (sound) =>
+      changed(sound, (change) => ({
+        ...change,
+        append: change.append?.map((record) => ({ ...record, bytes: new Uint8Array(record.bytes.buffer) })),
+      })),
+  ],
+  [
+    'chunks that are passed to take and also returned',
+    'open returns the checkpoint, and each chunk is either passed to take or returned',
+    (sound) => ({
+      async open(take) {
+        const state = await sound.open()
+        for (const chunk of state.checkpoint?.chunks ?? []) await take?.(chunk, 2)
+        return state
+      },
+    }),
+  ],
+  [
+    'chunks that are stored as text',
+    'values, records and chunks keep every byte value',
+    (sound) =>
+      changed(sound, ({ stage, ...change }) => ({
+        ...change,
+        stage: stage && { ...stage, chunks: stage.chunks.map((chunk) => Buffer.from(Buffer.from(chunk).toString())) },
+      })),
+  ],
+  [
+    'a limit of 64 KiB per chunk',
+    'one change can stage 16 chunks, and a chunk may have 2 MiB',
+    (sound) =>
+      changed(sound, (change) => {
+        assert.ok(change.stage?.chunks.every(({ length }) => length <= 0x1_0000))
+        return change
+      }),
+  ],
+  [
+    'an undefined truncateAfter that truncates',
+    'a field of a change that is undefined or empty has no effect',
+    (sound) => changed(sound, (change) => ('truncateAfter' in change ? { ...change, truncateAfter: 0n } : change)),
+  ],
+  [
+    'zxids that are returned as strings',
+    'records are returned in zxid order',
+    (sound) =>
+      changedState(sound, (state) => ({
+        ...state,
+        records: state.records.map((record) => ({ ...record, last: `${record.last}` as never })),
+      })),
+  ],
+  [
+    'a readBack() without the checkpoint',
+    'readBack returns the contents of an open store (optional)',
+    (sound) => ({ readBack: async () => ({ ...((await sound.readBack?.()) as StoredState), checkpoint: undefined }) }),
+  ],
+  [
+    'a commit that swallows its error',
+    'after a failed commit, open succeeds and returns the whole change or none of it',
+    (sound) => ({ commit: (change) => sound.commit(change).catch(() => {}) }),
+  ],
+  [
+    'an error that has the right code, but is not a CoordError',
+    'a store that is in use rejects open with COORD_STORE_LOCKED (needs fixture.rival)',
+    (sound) => ({ open: () => sound.open().catch(({ code }) => Promise.reject(Object.assign(new Error(), { code }))) }),
+  ],
+  [
     'a commit that succeeds after close()',
     'a closed storage rejects open and commit',
     () => ({ commit: async () => {} }),
@@ -162,6 +230,19 @@ describe('the conformance suite for storage adapters detects', () => {
 })
 
 describe('the conformance suite for storage adapters', () => {
+  it('passes a synchronous store behind async wrappers @slow', async () => {
+    const wrapped = (inner: Storage): Storage => ({ ...inner, commit: async (change) => inner.commit(change) })
+    const runs: ((context: object) => Promise<void>)[] = []
+    storageSuite({
+      test: (_name, run) => runs.push(run),
+      factory() {
+        const database = new Database()
+        return { storage: () => wrapped(wrapped(database.storage())) }
+      },
+    })
+    for (const run of runs) await run({ skip() {} })
+  })
+
   for (const place of ['this', 'the argument'])
     it(`skips the tests that the fixture does not support, through the runner's context in ${place}`, async () => {
       const runs: (() => Promise<void>)[] = []

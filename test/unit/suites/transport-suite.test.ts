@@ -23,6 +23,16 @@ function withSendQueue(sound: Connection): Partial<Connection> {
  */
 const connectionMutants: [what: string, killer: string, mutate: (sound: Connection) => Partial<Connection>][] = [
   [
+    'a frame that is sent with the rest of its buffer',
+    'a frame that is a subarray arrives as a Uint8Array, without the rest of its buffer',
+    (sound) => ({ send: (frame) => sound.send(new Uint8Array(frame.buffer)) }),
+  ],
+  [
+    'a limit of 1 MiB per frame',
+    'a frame of 8 MiB, which is a member’s frameBytesMax, arrives',
+    (sound) => ({ send: (frame) => (frame.length > 2 ** 20 ? sound.close('too large') : sound.send(frame)) }),
+  ],
+  [
     'a lost frame',
     'frames sent before a close still arrive',
     (sound) => {
@@ -145,6 +155,26 @@ const connectionMutants: [what: string, killer: string, mutate: (sound: Connecti
 
 /** Faults of the transport itself. */
 const transportMutants: [what: string, killer: string, mutate: (sound: Transport) => Partial<Transport>][] = [
+  [
+    'a missing `exposed`',
+    'exposed is a boolean, because it decides whether members need a secret',
+    () => ({ exposed: undefined as never }),
+  ],
+  [
+    'a `place` that is a string',
+    'a listener’s place is undefined, or has a name and is open',
+    (sound) => ({
+      listen: async (...args) => ({ ...((await sound.listen(...args)) as Listener), place: 'port 1' as never }),
+    }),
+  ],
+  [
+    'an `unprovenBytesMax` that is never lifted',
+    'unprovenBytesMax does not limit a connection after admit',
+    (sound) => ({
+      listen: (accept, limits) =>
+        sound.listen(accept, { ...limits, frameBytesMax: limits.unprovenBytesMax ?? limits.frameBytesMax }),
+    }),
+  ],
   [
     'an abort signal that is ignored',
     'aborting a dial in progress rejects with the abort reason and leaves no connection',
