@@ -1,0 +1,120 @@
+/** The application may overwrite or detach the whole buffer of any bytes that it receives. */
+import assert from 'node:assert/strict'
+import type { Client, ValueEncoding } from '../../../lib/index.ts'
+import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
+import { leaderFirst } from '../../support/coords.ts'
+
+type Bytes = Uint8Array
+type Read = (client: Client, value: Bytes) => Promise<Bytes | undefined>
+
+const bytesOf = (length: number): Bytes => Uint8Array.from({ length }, (_, index) => index % 200)
+const received = (start: (resolve: (value: Bytes) => void) => unknown): Promise<Bytes> =>
+  new Promise((resolve, reject) => void Promise.resolve(start(resolve)).catch(reject))
+
+const ofNode =
+  (read: (client: Client) => Promise<unknown>): Read =>
+  async (client, value) => {
+    await client.create('/node', value)
+    return Object(await read(client)).data
+  }
+const ofKey =
+  (consistency: 'session' | 'linearizable'): Read =>
+  async (client, value) => {
+    await client.keyValue('store').set('key', value)
+    return client.keyValue<Bytes>('store').get('key', { consistency })
+  }
+
+/** These results may share a buffer with each other. */
+const localReads: Readonly<Record<string, Read>> = {
+  getData: ofNode((client) => client.getData('/node')),
+  'a batched getData': ofNode((client) => Promise.all([client.sync(), client.getData('/node')]).then(([, it]) => it)),
+  multiRead: ofNode((client) => client.multiRead([{ type: 'getData', path: '/node' }]).then(([first]) => first)),
+  'a local keyValue.get': ofKey('session'),
+}
+
+const otherResults: Readonly<Record<string, Read>> = {
+  'a linearizable getData': ofNode((client) => client.getData('/node', { consistency: 'linearizable' })),
+  watch: ofNode(async (client) => (await client.watch('/node', { includeData: true }).next()).value),
+  cache: ofNode(async (client) => ({ data: (await client.cache('/node')).value })),
+  'keyValue.get': ofKey('linearizable'),
+  queue: async (client, value) => {
+    await client.queue('/queue').put(value)
+    return (await client.queue<Bytes>('/queue').take()).value
+  },
+  synchronousQueue: async (client, value) => {
+    const queue = client.synchronousQueue<Bytes>('/queue')
+    return (await Promise.all([queue.put(value), queue.take()]))[1]
+  },
+  topic: (client, value) =>
+    received(async (resolve) => {
+      await client.topic<Bytes>('/topic').subscribe(resolve)
+      await client.topic('/topic').publish(value)
+    }),
+  group: async (client, value) => (await client.group<Bytes>('/group').join(value)).members[0]?.data,
+  election: (client, data) =>
+    received((resolve) =>
+      client.elect('/leader', { data, onElected: () => {}, onLeader: (leader) => leader && resolve(leader.data) }),
+    ),
+  task: (client, value) =>
+    received(async (resolve) => {
+      await client.workers('/pool').submit(value)
+      await client.workers<Bytes>('/pool').work(resolve)
+    }),
+  "a job's parse": (client, value) =>
+    received((resolve) => client.jobs('jobs', { parse: (found) => resolve(found as Bytes) }).submit(value as never)),
+  'job.result': async (client, value) => {
+    await client.jobs<Bytes, Bytes>('jobs').work((found) => found)
+    return (await client.jobs<Bytes, Bytes>('jobs').submit(value)).result()
+  },
+}
+
+const identity = { name: 'identity', encode: (bytes: Bytes) => bytes, decode: (bytes: Bytes) => bytes }
+const encodings: readonly ValueEncoding[] = ['view', 'buffer', identity]
+
+describe('the buffer of a result @slow', () => {
+  for (const [name, read] of Object.entries(otherResults))
+    it(`holds nothing else after ${name}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      for (const [index, length] of [16, 100, 5000].flatMap((each) => encodings.map(() => each)).entries()) {
+        await ensemble.until(ensemble.coords[0].create(`/${index}`))
+        const valueEncoding = encodings[index % encodings.length]
+        const client = ensemble.coords[0].namespace(`/${index}`, { valueEncoding })
+        const result = await ensemble.until(read(client, bytesOf(length)))
+        assert.deepEqual(new Uint8Array(result?.buffer as ArrayBuffer), bytesOf(length))
+      }
+    })
+
+  for (const [name, read] of Object.entries(localReads)) {
+    it(`can be overwritten after ${name}, while writes are being replicated`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: 5 })
+      const [leader] = leaderFirst(ensemble.coords)
+      const buffers = new Set<ArrayBufferLike | undefined>()
+      const texts = ensemble.coords.map((coord) => coord.namespace<string>('/', { valueEncoding: 'utf8' }))
+      // The second round shares a block with its write even if the first has filled one.
+      for (const root of ['/first', '/second']) {
+        await ensemble.until(leader.create(root))
+        buffers.add((await ensemble.until(read(leader.namespace(root), bytesOf(100))))?.buffer)
+        const written = leader.namespace('/', { valueEncoding: 'utf8' }).setData(root, 'some text')
+        for (const buffer of buffers) new Uint8Array(buffer as ArrayBuffer).fill(63)
+        await ensemble.until(written)
+        for (const client of texts)
+          assert.equal((await ensemble.until(client.getData(root, { consistency: 'linearizable' }))).data, 'some text')
+      }
+    })
+
+    it(`can be passed to a byte stream after ${name}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      const [coord] = ensemble.coords
+      const result = await ensemble.until(read(coord, bytesOf(500)))
+      try {
+        new ReadableStream({ type: 'bytes', start: (controller) => controller.enqueue(result as never) })
+      } catch (error) {
+        // From Node.js 24 on, a stream does not detach a pooled block.
+        assert.equal(result?.length, 500, String(error))
+      }
+      assert.equal(await ensemble.until(coord.counter('/count').add()), 1)
+      await ensemble.until(coord.create('/again'))
+      assert.deepEqual(await ensemble.until(read(coord.namespace('/again'), bytesOf(500))), bytesOf(500))
+    })
+  }
+})
