@@ -151,6 +151,13 @@ export function statView(stat: Stat): Stat {
   return new StatView(stat)
 }
 
+/** Copies nested arrays and plain objects for the application, which may change what it receives. */
+export function deepCopyOf<T>(value: T): T {
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(deepCopyOf) as T
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, deepCopyOf(part)])) as T
+}
+
 /** With `strictOrder`, the result of a read that would have reflected a later write. */
 export const overtaken: CallResult = {
   type: 'error',

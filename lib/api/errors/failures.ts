@@ -18,7 +18,7 @@ export function throwIfError(result: CallResult, strip: (path: string) => string
   if (result.type !== 'error') return
   const { index, results: absolute, budget } = result as ErrorResult
   const results = absolute?.map((sub) =>
-    'path' in sub && sub.path !== undefined ? { ...sub, path: strip(sub.path) } : sub,
+    'path' in sub && sub.path !== undefined ? { ...sub, path: strip(sub.path) } : { ...sub },
   )
   const failed = index === undefined ? undefined : results?.[index]
   const found = result.path === undefined ? (failed as ErrorResult | undefined)?.path : strip(result.path)
