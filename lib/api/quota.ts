@@ -13,7 +13,7 @@ import {
   type QuotaLimits,
   statsPathOf,
 } from '../core/tree/quota.ts'
-import { isObject } from './options/checks.ts'
+import { isObject, isPlain } from './options/checks.ts'
 
 export { limitedBy, limitsPathOf, type QuotaLimits }
 
@@ -79,8 +79,10 @@ export function deleteQuota(nodes: QuotaNodes, path: string): Promise<void> {
 function checkLimits(path: string, limits: unknown): void {
   if (!mayHaveQuota(path)) throw new TypeError(`${path} cannot have a quota`)
   if (!isObject(limits)) throw new TypeError('quota limits must be { count?, bytes?, hardCount?, hardBytes? }')
-  for (const [name, value] of Object.entries(limits) as [string, QuotaLimits[keyof QuotaLimits]][]) {
+  for (const name of isPlain(limits) ? Object.keys(limits) : [])
     if (!limitNames.includes(name as keyof QuotaLimits)) throw new TypeError(`unknown quota limit '${name}'`)
+  for (const name of limitNames) {
+    const value = (limits as QuotaLimits)[name]
     if (value !== undefined && (!Number.isSafeInteger(value) || value < 0))
       throw new TypeError(`${name} must be a non-negative integer, not ${shown(value)}`)
   }

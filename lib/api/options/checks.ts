@@ -110,15 +110,44 @@ export function roundMs<T>(value: T): T {
   return typeof value === 'number' && value > 0 ? (Math.ceil(value) as T) : value
 }
 
+/** Whether options are an instance of a class, or a result such as a stat. Such objects may have further fields. */
+export const isHandle = (options: object): boolean => !isPlain(options) || 'toJSON' in options
+
+/**
+ * Returns an object without fields of its own that reads every option from `instance`. A spread would lose the getters
+ * and inherited fields, and an object that inherits from `instance` could not reach its private fields.
+ */
+export function forwarding<T extends object>(instance: T): T {
+  return new Proxy({} as T, {
+    get: (_, name) => Reflect.get(instance, name),
+    has: (_, name) => name !== 'toJSON' && name in instance,
+  })
+}
+
+/** Copies the named options that are set, including getters and inherited fields. */
+export function pick<T extends object>(options: T, names: readonly string[]): T {
+  const entries = names.map((name) => [name, options[name as keyof T]] as const)
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T
+}
+
 /** Applies `roundMs` to the options whose names end in `Ms`, and to those in `timing`. */
 export function roundDurations<T>(options: T): T {
   if (!isObject(options)) return options
-  const changes = Object.entries(options).flatMap(([name, value]) => {
-    const rounded = name === 'timing' ? roundDurations(value) : name.endsWith('Ms') ? roundMs(value) : value
+  const changes = fieldNamesOf(options).flatMap((name) => {
+    if (name !== 'timing' && !name.endsWith('Ms')) return []
+    const value = options[name]
+    const rounded = name === 'timing' ? roundDurations(value) : roundMs(value)
     return Object.is(rounded, value) ? [] : [[name, rounded] as const]
   })
-  return changes.length === 0 ? options : { ...options, ...Object.fromEntries(changes) }
+  if (changes.length === 0) return options
+  const copy = { ...options, ...Object.fromEntries(changes) }
+  return isPlain(options) ? copy : Object.setPrototypeOf(copy, forwarding(options))
 }
+
+const fieldNamesOf = (value: object): readonly string[] =>
+  isPlain(value)
+    ? Object.getOwnPropertyNames(value)
+    : [...Object.getOwnPropertyNames(value), ...fieldNamesOf(Object.getPrototypeOf(value))]
 
 export function requireMs(name: string, value: unknown, min = 1): void {
   if (value === undefined) return
@@ -256,10 +285,10 @@ export function namesOf<T>(names: { readonly [K in keyof T]-?: true }): readonly
  */
 export function checkOptions(call: string, options: unknown, known: readonly string[], within: string = ''): void {
   if (options === undefined) return
-  const isHandle = isObject(options) && (!isPlain(options) || 'toJSON' in options)
-  if (!isObject(options) || (isHandle && !known.some((name) => name in options)))
+  const mayHaveOthers = isObject(options) && isHandle(options)
+  if (!isObject(options) || (mayHaveOthers && !known.some((name) => name in options)))
     throw new TypeError(`the options of ${call} must be an object, not ${kindOf(options)}${hintFor(options, known)}`)
-  for (const name of isHandle ? [] : Object.keys(options)) {
+  for (const name of mayHaveOthers ? [] : Object.keys(options)) {
     if (options[name] === undefined || known.includes(name)) continue
     const lower = name.toLowerCase()
     const meant =

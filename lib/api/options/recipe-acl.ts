@@ -1,5 +1,6 @@
 /** The `acl` option of recipes. Namespaces and `joinEnsemble` set its default with `recipeAcl`. */
 import type { AclEntry } from '../../core/tree/acl.ts'
+import { forwarding, isPlain } from './checks.ts'
 
 /** The ACL option that recipes accept. */
 export interface RecipeAcl {
@@ -23,11 +24,12 @@ export interface ProtectedNamespace {
   readonly acl: readonly AclEntry[]
 }
 
-/** Returns a recipe's options without `acl`. The ACL is passed separately, in the `RecipeContext`. */
+/** Returns a recipe's options without a field `acl`. The ACL is passed separately, in the `RecipeContext`. */
 export function withoutAcl<O extends RecipeAcl | undefined>(options: O): O {
   // Pass invalid options through unchanged. The recipe validates them, so the error message will include the recipe's
   // name.
   if (typeof options !== 'object' || options === null || options.acl === undefined) return options
+  if (!isPlain(options)) return forwarding(options)
   const { acl: _, ...rest } = options
   return rest as O
 }

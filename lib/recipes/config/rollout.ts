@@ -27,6 +27,12 @@ export function checkAudience({ members, percent }: RollOutAudience): void {
   if (percent < 0 || percent > 100) throw new RangeError(`percent must be from 0 to 100, not ${percent}`)
 }
 
+/** Checks the caller's audience and copies it, because the caller may change it while the call waits. */
+export function copyOfAudience({ members, percent }: RollOutAudience): RollOutAudience {
+  checkAudience({ members, percent })
+  return { members: members && [...members], percent }
+}
+
 /**
  * Whether a rollout selects this member, by name or by percentage. `salt` is unique to each rollout, so that the same
  * members are not always selected first.

@@ -35,12 +35,15 @@ export const descriptionParts: readonly string[] = namesOf<ServiceDescription & 
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'ws:': 80, 'https:': 443, 'wss:': 443 }
 
 /**
- * Derives `address` and `port` from the description's `url`, if it has that field. Throws a `TypeError` if the URL
- * lacks a host or port.
+ * Copies the fields that a description has, and derives `address` and `port` from its `url`, if it has that field.
+ * Throws a `TypeError` if the URL lacks a host or port.
  */
-export function withAddress(description: ServiceDescription | ServiceUrl): ServiceDescription & Partial<ServiceUrl> {
-  if (!isObject(description) || !('url' in description)) return description as ServiceDescription
-  const { url: text, ...others } = description as ServiceUrl
+export function withAddress(given: ServiceDescription | ServiceUrl): ServiceDescription & Partial<ServiceUrl> {
+  if (!isObject(given)) return given as ServiceDescription
+  const parts = descriptionParts.filter((name) => name in given)
+  const description = Object.fromEntries(parts.map((name) => [name, given[name]])) as unknown as ServiceDescription
+  if (!('url' in description)) return description
+  const { url: text, ...others } = description as unknown as ServiceUrl
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
   const port = Number(url?.port) || defaultPorts[url?.protocol ?? '']
   if (url === undefined || url.hostname === '' || port === undefined)

@@ -44,7 +44,7 @@ export function services(target: AnyRecipeTarget): Services {
         const path = pathOf(name)
         const description = withAddress(instance)
         checkDescription(description)
-        checkOptions('an instance', description, descriptionParts)
+        checkOptions('an instance', instance, descriptionParts)
         checkWaitOptions('services.register', options)
         const registration = new Registration(context, path, description)
         await waitWithin(context, 'services.register', options, (signal) => registration.start(signal))
