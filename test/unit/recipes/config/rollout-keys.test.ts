@@ -71,6 +71,14 @@ describe('a rollout that a publisher may not read', () => {
     assert.deepEqual(tree.keys(), ['inner/secret', 'secret', 'user/.history'])
   })
 
+  it('adds neither its revisions nor itself to a tree cache above, which keeps own keys of the same names', async () => {
+    const inner = await coord.cache('/c/inner')
+    await inner.set(1)
+    await inner.rollOut(2, everyone)
+    await tree.publish({ 'user/.history/monday': 1, 'user/.rollout': { wave: 2 } })
+    assert.deepEqual(tree.keys(), ['inner', 'secret', 'user/.history/monday', 'user/.rollout'])
+  })
+
   it("reveals nothing if its keys have the root's ACL, and is then cancelled in doubt", async () => {
     await coord.setAcl('/c', aclOf('owner'))
     await tree.rollOut({ '': 2, secret: 2 }, everyone)
