@@ -24,21 +24,26 @@ export function asListener<A extends readonly unknown[]>(
 }
 
 /**
- * Emits `failed` for an error thrown by application code. If there is no listener, emits a warning so that the
- * error is not lost. Lost locks and aborts cause no warning, because they are not application errors.
+ * Whether an error only says that the code was stopped: a lock was lost, or a signal was aborted without a reason, as in
+ * an application's shutdown. An abort with another reason, such as a timeout, counts only if `wasStopped` is set.
  */
-export function emitFailure(
-  emitter: EventEmitter,
-  description: string,
-  error: unknown,
-  ...args: readonly unknown[]
-): void {
+function isStop(error: unknown, wasStopped: boolean): boolean {
+  const { code, cause } = Object(error) as { readonly code?: unknown; readonly cause?: unknown }
+  if (code !== 'ABORT_ERR') return code === 'COORD_LOCK_LOST'
+  const reason = Object(cause) as { readonly name?: unknown; readonly code?: unknown }
+  return wasStopped || reason.name === 'AbortError' || reason.code === 'COORD_LOCK_LOST'
+}
+
+/**
+ * Emits `failed` for an error thrown by application code. If there is no listener, emits a warning so that the error is
+ * not lost, unless the code was merely stopped. `wasStopped` means that the library had told the code to stop.
+ */
+export function emitFailure(emitter: EventEmitter, description: string, error: unknown, wasStopped: boolean): void {
   if (emitter.listenerCount('failed') > 0) {
-    emitSafely(emitter, 'failed', error, ...args)
+    emitSafely(emitter, 'failed', error)
     return
   }
-  const { code } = (error ?? {}) as { readonly code?: unknown }
-  if (code === 'COORD_LOCK_LOST' || code === 'ABORT_ERR') return
+  if (isStop(error, wasStopped)) return
   warnOf('COORD_WARN_UNHANDLED_FAILURE', `${description} failed, and no 'failed' event listener is registered`, error)
 }
 
