@@ -2,11 +2,13 @@
  * Connects one Socket.IO server to the other servers. All namespaces of the server share one topic subscription, one
  * outbox and one membership in the server group.
  */
+
 import { randomBytes } from 'node:crypto'
 import type { Namespace } from 'socket.io'
 import type { DrainSignals } from '../../lib/api/closing/shutdown.ts'
 import { textOfError, warnOf } from '../../lib/api/events/emit.ts'
 import type { RecipeContext } from '../../lib/api/recipe-context.ts'
+import { allSettled } from '../../lib/base/all-settled.ts'
 import { pushAll } from '../../lib/base/arrays.ts'
 import { CoordError } from '../../lib/base/errors.ts'
 import { isTransient } from '../../lib/recipes/common/failures.ts'
@@ -114,7 +116,7 @@ export class Cluster {
       batchMs,
       bufferBytes,
       // Subscribe first, because a request needs to see itself and its replies.
-      publish: (batch) => Promise.allSettled(this.#listening ?? []).then(() => topic.publish(batch)),
+      publish: (batch) => allSettled(this.#listening ?? []).then(() => topic.publish(batch)),
       onDropped: (sequence) => this.history?.onDropped(sequence),
     })
     this.#disown = context.own(this)
@@ -160,10 +162,7 @@ export class Cluster {
     const { context, requestTimeoutMs } = this.settings
     if (this.#namespaces.get(nsp) === handler) this.#namespaces.delete(nsp)
     this.#isClosed ||= this.#namespaces.size === 0
-    const done = Promise.allSettled([
-      this.#isClosed && this.#membership?.then((joined) => joined.close()),
-      this.#flush(),
-    ])
+    const done = allSettled([this.#isClosed && this.#membership?.then((joined) => joined.close()), this.#flush()])
     // `io.close()` has removed the sockets by now. If any remain, the application is closing only the adapter.
     const { server, sockets } = handler.namespace
     const stopRejecting = this.#isClosed && sockets.size === 0 ? rejectConnections(server) : nothing

@@ -7,6 +7,7 @@
  * The pool's attempt can finish long after the commit. Until then, the file must be neither closed nor recycled.
  */
 
+import { allSettled } from '../../lib/base/all-settled.ts'
 import { atMost } from '../../lib/system/bounded-waits.ts'
 import { type Route, viaPool, viaThread } from '../../lib/system/disk.ts'
 import { hasDiskThreads } from '../../lib/system/disk-threads.ts'
@@ -48,7 +49,7 @@ export class HedgedWrites {
   }
 
   #hedge(file: object, inPool: Promise<void>, onThread: Promise<void>): Promise<void> {
-    const both = Promise.allSettled([inPool, onThread]).then((outcomes) => {
+    const both = allSettled([inPool, onThread]).then((outcomes) => {
       this.#pending.delete(both)
       for (const outcome of outcomes) if (outcome.status === 'rejected') this.#failure = outcome.reason
     })

@@ -3,6 +3,7 @@
  * destination buffer, and read-ahead lets another core handle those faults while the caller processes earlier pieces.
  * Read-ahead ramps up gradually, so little is wasted if the caller needs only the start of the file.
  */
+import { allSettled } from '../../lib/base/all-settled.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 import type { OpenFile } from './files.ts'
 
@@ -60,7 +61,7 @@ export class Pieces {
 
   /** Waits for outstanding reads and closes the file. */
   async close(): Promise<void> {
-    await Promise.allSettled(this.#coming)
+    await allSettled(this.#coming)
     await this.#file.close()
   }
 }

@@ -1,5 +1,7 @@
 /** Reads many items in batches, so that a call needs few round trips and has a bounded number of requests in flight. */
 
+import { allSettled } from './all-settled.ts'
+
 /**
  * Reads `count` items at a time, and yields the results in order. Like a plain loop, it yields every result that
  * precedes the first error. With `weightOf`, a large item can count as several.
@@ -13,7 +15,7 @@ export async function* readAhead<T, R>(
   weightOf: (item: T) => number = () => 1,
 ): AsyncGenerator<R, void, undefined> {
   for await (const batch of batchesOf(items, count, weightOf))
-    for (const result of await Promise.allSettled(batch.map(async (item) => read(item)))) {
+    for (const result of await allSettled(batch.map(async (item) => read(item)))) {
       if (result.status === 'rejected') throw result.reason
       yield result.value
     }

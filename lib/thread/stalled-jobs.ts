@@ -5,7 +5,9 @@
  * During the stall, the process's workers are marked as draining, so they receive no more jobs. If the process is a
  * master candidate in the `workers` recipe, its election node is deleted, so that another master assigns the tasks.
  */
+
 import { canDecide } from '../api/recipe-context.ts'
+import { allSettled } from '../base/all-settled.ts'
 import { hasCode } from '../base/errors.ts'
 import type { Coord } from '../coord/coord.ts'
 import { encodeReport } from '../core/jobs/reports.ts'
@@ -95,12 +97,12 @@ export class StalledJobRequeuer implements GuardListener {
     const isStalled = !this.#main.hasTurned(stallThresholdMs)
     const session = (await this.#coord)?.recipeContext().session
     if (session === undefined) return
-    if (isStalled) await Promise.allSettled([...this.#masters].map((path) => session.delete(path)))
+    if (isStalled) await allSettled([...this.#masters].map((path) => session.delete(path)))
     if (!canDecide(session)) return
     const changes = isStalled
       ? [...this.#inboxes].map((inbox) => this.#drain(session, inbox))
       : [...this.#drained].map(([inbox, before]) => this.#undrain(session, inbox, before))
-    await Promise.allSettled(changes)
+    await allSettled(changes)
   }
 
   async #drain(session: Session, inbox: string): Promise<void> {
