@@ -8,7 +8,7 @@ import type { CoreWorld } from '../core-world.ts'
 import type { SimMember } from '../sim-member.ts'
 import { type Invariant, Violation } from './invariant.ts'
 
-export class GivesWay implements Invariant {
+export class CandidateYields implements Invariant {
   /** The member that has just switched to another leader. */
   #left: string | undefined
 
@@ -22,12 +22,15 @@ export class GivesWay implements Invariant {
     if (zab === undefined) return
     for (const { peer, heldFollowerInfo } of zab.links.values()) {
       if (peer.id !== this.#left || heldFollowerInfo === undefined) continue
-      throw new Violation('GivesWay', `${member.name} still counts the vote of ${peer.name}, which was taken back`)
+      throw new Violation(
+        'CandidateYields',
+        `${member.name} still counts the vote of ${peer.name}, which was taken back`,
+      )
     }
     if (zab.role.name !== 'leading' || zab.role.epoch !== undefined) return
     const better = betterCandidate(zab)
     if (better === undefined) return
-    throw new Violation('GivesWay', `${member.name} wants to lead, and knows that ${better} is ahead`)
+    throw new Violation('CandidateYields', `${member.name} wants to lead, and knows that ${better} is ahead`)
   }
 }
 

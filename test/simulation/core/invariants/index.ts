@@ -1,6 +1,6 @@
 /** The list of all invariants. */
 import { Agreement } from './agreement.ts'
-import { GivesWay } from './candidate-yields.ts'
+import { CandidateYields } from './candidate-yields.ts'
 import { CaughtUp } from './caught-up.ts'
 import { CommittedLogDurability } from './committed-log-durability.ts'
 import { ConfigurationChain } from './configuration-chain.ts'
@@ -26,14 +26,14 @@ import { PromisesAreDurable } from './promises-are-durable.ts'
 import { QuorumLog } from './quorum-log.ts'
 import { ReferenceModel } from './reference-model.ts'
 import { RemembersDoubt } from './remembers-doubt.ts'
-import { AnswersItsAsker } from './replies-on-same-link.ts'
+import { RepliesOnSameLink } from './replies-on-same-link.ts'
 import { SameConfiguration } from './same-configuration.ts'
 import { ServesEstablished } from './serves-established.ts'
 import { ServesSoundState } from './serves-sound-state.ts'
 import { SoundConfiguration } from './sound-configuration.ts'
 import { SurvivesEncoding } from './survives-encoding.ts'
 import { TotalOrder } from './total-order.ts'
-import { ProvenDisk } from './verified-disk.ts'
+import { VerifiedDisk } from './verified-disk.ts'
 
 export function allInvariants(): readonly Invariant[] {
   return [
@@ -52,7 +52,7 @@ export function allInvariants(): readonly Invariant[] {
     new PrimaryIntegrity(),
     new MoreUpToDate(),
     new PossibleMessages(),
-    new AnswersItsAsker(),
+    new RepliesOnSameLink(),
     new PatientLeader(),
     new CaughtUp(),
     new SameConfiguration(),
@@ -63,12 +63,12 @@ export function allInvariants(): readonly Invariant[] {
     new DeliversFirst(),
     new EpochQuorum(),
     new CounterEnds(),
-    new GivesWay(),
+    new CandidateYields(),
     new LivingNamesakes(),
     new NothingEndsEarly(),
     new OneEnsemble(),
     new ServesSoundState(),
-    new ProvenDisk(),
+    new VerifiedDisk(),
     new RemembersDoubt(),
     new SurvivesEncoding(),
   ]

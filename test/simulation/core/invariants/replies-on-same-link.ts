@@ -17,7 +17,7 @@ const questions: ReadonlyMap<MessageType, MessageType> = new Map([
   ['membershipReply', 'membership'],
 ])
 
-export class AnswersItsAsker implements Invariant {
+export class RepliesOnSameLink implements Invariant {
   /** The requests that each process has received on its open links. */
   readonly #asked = new WeakMap<Peer, Map<string, Set<string>>>()
 
@@ -35,7 +35,7 @@ export class AnswersItsAsker implements Invariant {
     if (question === undefined || !('id' in message) || typeof message.id !== 'number') return
     if (this.#linksOf(peer).get(to)?.has(`${question} ${message.id}`) === true) return
     throw new Violation(
-      'AnswersItsAsker',
+      'RepliesOnSameLink',
       `${name} answers ${question} ${message.id} of ${to}, which has not asked that over this link`,
     )
   }

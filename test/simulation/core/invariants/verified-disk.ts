@@ -24,7 +24,7 @@ class Writes {
   readonly heartbeats = new Map<string, Heartbeat>()
 }
 
-export class ProvenDisk implements Invariant {
+export class VerifiedDisk implements Invariant {
   readonly #writes = new WeakMap<object, Writes>()
 
   #of({ peer }: SimMember): Writes {
@@ -57,7 +57,7 @@ export class ProvenDisk implements Invariant {
     if (zab?.role.name !== 'leading' || heartbeat === undefined || writes.durable > heartbeat.writes) return
     if (!isTrueQuorum(zab.configurations.active, (one) => one === member.id)) return
     const held = heartbeat.sessions.find((session) => !ended.includes(session) && holds(state, session))
-    if (held !== undefined) throw new Violation('ProvenDisk', `${member.name} confirms a session without its disk`)
+    if (held !== undefined) throw new Violation('VerifiedDisk', `${member.name} confirms a session without its disk`)
   }
 }
 

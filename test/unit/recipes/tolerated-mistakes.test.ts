@@ -5,7 +5,7 @@ import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
 const options = { size: 1, seed: 1, valueEncoding: 'json' } as const
 
-describe('a quiet mistake', () => {
+describe('a tolerated mistake', () => {
   let warnings: string[] = []
   beforeEach(() => {
     warnings = []
