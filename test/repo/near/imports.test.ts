@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { importersOfAll, reachedBy } from './imports.ts'
+import { nearestTests, untestedSources } from './ranking.ts'
 
 describe('test selection for a changed file', () => {
   const importers = importersOfAll()
@@ -13,6 +14,25 @@ describe('test selection for a changed file', () => {
       found.map(([, distance]) => distance),
       found.map(([, distance]) => distance).sort((a, b) => a - b),
     )
+  })
+
+  for (const [source, test] of [
+    ['lib/runtime/member-identity.ts', 'member-identity.test.ts'],
+    ['lib/recipes/rate-limits/switching.ts', 'switching.test.ts'],
+    ['adapters/metrics/open-telemetry.ts', 'open-telemetry.test.ts'],
+  ] as const)
+    it(`runs ${test} first for ${source}`, () => {
+      assert.equal(nearestTests([source], importers)[0]?.split('/').at(-1), test)
+    })
+
+  it('runs a changed test before all others', () => {
+    const test = 'test/unit/base/errors.test.ts'
+    assert.equal(nearestTests(['lib/recipes/rate-limits/switching.ts', test], importers)[0], test)
+  })
+
+  it('reports source files without a quick test, unless they are deleted or have only types', () => {
+    const changed = ['adapters/cli/main.ts', 'lib/ports/clock.ts', 'lib/deleted.ts', 'lib/base/bytes.ts', 'README.md']
+    assert.deepEqual(untestedSources(changed, importers), ['adapters/cli/main.ts'])
   })
 
   it('includes tests that import an entry point by package name', () => {
