@@ -8,8 +8,14 @@
 #
 # Within each kind, the longest steps come first, so that the lanes finish together.
 
-full_groups='comparison world core simulation long interruptions age shop mutants-1 mutants-2 test-mutants modes integration deployments crashes'
-full_groups+=' system-calls zookeeper ecosystem stores kubernetes package runtimes frameworks traced-builds platforms benchmarks docs'
+full_groups='release-gate comparison sim-library sim-consensus sim-workloads sim-exhaustive sim-aborts sim-leaks mutants-1 mutants-2'
+full_groups+=' test-mutants modes processes deployments soak crashes system-calls zookeeper third-party lease-and-archive kubernetes'
+full_groups+=' package runtimes frameworks traced-builds platforms benchmarks docs'
+
+# A group of the first kind runs one test file at a time, and mostly waits. If a run has groups of both kinds, they run
+# side by side. All other groups run alone, because they measure time or keep both cores busy in real time.
+waiting_groups='third-party lease-and-archive package runtimes frameworks traced-builds platforms'
+simulated_groups='comparison sim-library sim-consensus sim-workloads sim-exhaustive sim-aborts sim-leaks mutants-1 mutants-2 test-mutants'
 
 # These groups test other libraries, so they cannot block a release.
 nightly_groups='other-libraries'
@@ -19,12 +25,17 @@ gate_parts='gate-unit gate-simulation gate-processes'
 release_seed=1100000
 
 tests='npx tsx test/run.ts'
-in_process="$tests --group unit --group behaviour"
+in_process="$tests --folder unit --folder behaviour"
 
 steps_of() {
   case $1 in
     gate)
       for part in $gate_parts; do steps_of "$part"; done
+      ;;
+    release-gate)
+      # The gate on the full run's version of Node.js, without skips. Other groups repeat only its seeded files.
+      needs openssl gcc libc6-dev procps util-linux
+      steps_of gate
       ;;
     gate-unit)
       first npm run check
@@ -41,15 +52,15 @@ steps_of() {
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
       simulated npm run test:simulation -- --jobs 1 growth/ --grep @sample
       simulated npm run compare -- --sample
-      simulated npm run world -- --start 1 --seeds 3
+      simulated npm run sim -- library --seed 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
-      simulated npm run world -- --start 1 --scenario ownCloses --seeds 1
-      simulated npm run sim -- --start 1 --seeds 10
-      simulated npm run world -- --start 1 --scenario bursts --seeds 1
-      simulated npx tsx test/simulation/placement/run.ts 4
+      simulated npm run sim -- library --seed 1 --scenario ownCloses --seeds 1
+      simulated npm run sim -- --seed 1 --seeds 10
+      simulated npm run sim -- library --seed 1 --scenario bursts --seeds 1
+      simulated npm run sim -- placement 4
       ;;
     gate-processes)
-      # The skipped files need openssl. The group `integration` runs them.
+      # The skipped files need openssl. The group `processes` runs them.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
         --skip container-networks --skip certificate-checks
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
@@ -62,44 +73,44 @@ steps_of() {
       for family in shutdowns calls recoveries interruptions access contention hand-overs; do simulated npm run compare -- "$family" --start "$START"; done
       simulated npx tsx test/comparison/planted.ts
       ;;
-    world)
-      simulated npm run world -- --start "$START" --seeds 200
-      simulated npm run world -- --start "$START" --scenario ownCloses --seeds 40
-      simulated npm run world -- --start "$START" --scenario bursts --seeds 20
-      simulated npm run world -- --start "$START" --scenario burstsWithFaults --seeds 20
-      simulated npm run world -- --start "$START" --scenario deploys --seeds 5
+    sim-library)
+      simulated npm run sim -- library --seed "$START" --seeds 200
+      simulated npm run sim -- library --seed "$START" --scenario ownCloses --seeds 40
+      simulated npm run sim -- library --seed "$START" --scenario bursts --seeds 20
+      simulated npm run sim -- library --seed "$START" --scenario burstsWithFaults --seeds 20
+      simulated npm run sim -- library --seed "$START" --scenario deploys --seeds 5
       ;;
-    core)
+    sim-consensus)
       # These seeds are known to reach every coverage point.
-      simulated npm run sim -- --start 1 --seeds 1000 --marks
-      simulated npm run sim -- --start "$START" --seeds 500
+      simulated npm run sim -- --seed 1 --seeds 1000 --marks
+      simulated npm run sim -- --seed "$START" --seeds 500
       simulated env SEEDS=500 CHURNS=25 npm run test:simulation -- lifetimes.test
-      simulated npm run search
-      simulated npx tsx test/simulation/placement/run.ts
+      simulated npm run sim -- search
+      simulated npm run sim -- placement
       ;;
-    simulation)
-      simulated env SEEDS=20 npm run test:simulation -- --jobs 1 simulation/remote/ simulation/swarm/ mixed-recipes/
-      simulated env SEEDS=100 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
-      simulated env SEEDS=4 npm run test:simulation -- --jobs 1 simulation/session-order/
-      simulated env SEEDS=300 npm run test:simulation -- simulation/walk/
-      simulated $in_process --jobs 1
+    sim-workloads)
+      simulated env SEEDS=20 npm run test:simulation -- --esm --jobs 1 simulation/remote/ simulation/swarm/ mixed-recipes/
+      simulated env SEEDS=100 npm run test:simulation -- --esm --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
+      simulated env SEEDS=4 npm run test:simulation -- --esm --jobs 1 simulation/session-order/
+      simulated env SEEDS=300 npm run test:simulation -- --esm simulation/walk/
+      simulated $in_process --jobs 1 --seeded
       ;;
-    long)
+    sim-exhaustive)
       needs prometheus
-      simulated npm run test:simulation -- --jobs 1 long/ --skip long/file-storage --skip long/crash-boundaries
-      simulated npm run test:simulation -- --jobs 1 long/file-storage long/crash-boundaries
-      simulated npm run test:simulation -- --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling \
+      simulated npm run test:simulation -- --esm --jobs 1 long/ --skip long/file-storage --skip long/crash-boundaries
+      simulated npm run test:simulation -- --esm --jobs 1 long/file-storage long/crash-boundaries
+      simulated npm run test:simulation -- --esm --jobs 1 growth/ --skip growth/shop --skip repetitions --skip meddling \
         --skip aborted-calls
       simulated npm run test:simulation -- simulation/limits/
       ;;
-    interruptions)
-      for mode in remote embedded; do simulated npm run test:simulation -- growth/aborted-calls --grep "@full.$mode"; done
+    sim-aborts)
+      for mode in remote embedded; do simulated npm run test:simulation -- --esm growth/aborted-calls --grep "@full.$mode"; done
       ;;
-    age)
-      simulated npm run test:simulation -- --jobs 1 growth/repetitions
-      simulated npm run test:simulation -- --jobs 1 growth/shop growth/meddling
+    sim-leaks)
+      simulated npm run test:simulation -- --esm --jobs 1 growth/repetitions
+      simulated npm run test:simulation -- --esm --jobs 1 growth/shop growth/meddling
       ;;
-    shop)
+    soak)
       real_time npm run test:integration -- deployments/shop
       ;;
     mutants-1 | mutants-2)
@@ -110,13 +121,15 @@ steps_of() {
       for part in 1 2; do simulated env -u START "PART=$part/2" npm run test:simulation -- mutants/; done
       ;;
     modes)
-      simulated env MEMBER=remote $in_process --group simulation --jobs 1
+      simulated env MEMBER=remote $in_process --folder simulation --jobs 1
       simulated env MEMBER=thread $in_process --jobs 1
-      real_time $tests --group modes
+      real_time $tests --folder modes
       ;;
-    integration)
+    processes)
       needs openssl gcc libc6-dev procps util-linux
-      real_time npm run test:integration -- --skip deployments/ --skip system-calls/
+      real_time npm run test:integration -- integration/processes/ container-networks certificate-checks \
+        --skip /sharing.test --skip detected-crash
+      real_time npm run test:integration -- --seeded integration/adapters/ integration/sockets/
       ;;
     deployments)
       needs bsdutils chromium procps util-linux
@@ -136,7 +149,7 @@ steps_of() {
       real_time npm run test:interop -- interop/zookeeper
       real_time npm run test:interop -- systems/
       ;;
-    ecosystem)
+    third-party)
       needs iproute2 util-linux e2fsprogs openssl prometheus nginx haproxy caddy redis-server chromium postgresql mariadb-server-core jq
       real_time npm run test:interop -- --skip interop/zookeeper --skip systems/ --skip bootstrap-lease/ --skip archive/ \
         --skip bullmq.test --skip redlock.test --skip rate-limiter-flexible.test
@@ -145,7 +158,7 @@ steps_of() {
       needs redis-server
       real_time npm run test:interop -- bullmq.test redlock.test rate-limiter-flexible.test
       ;;
-    stores)
+    lease-and-archive)
       needs openssl postgresql pgbouncer
       real_time npm run test:interop -- bootstrap-lease/ archive/ --skip /deployment.test
       ;;

@@ -5,14 +5,19 @@ import { type ParseArgsConfig, parseArgs } from 'node:util'
 type Options = NonNullable<ParseArgsConfig['options']>
 type Values<O extends Options> = ReturnType<typeof parseArgs<{ options: O }>>['values']
 
+/** Returns the header comment of a script. */
+export function usageOf(file: string): string {
+  const [comment = ''] = readFileSync(file, 'utf8').split(' */\n', 1)
+  return comment.replace('/**\n', '').replaceAll(/^ \* ?/gm, '')
+}
+
 /** Parses the command line. With `--help` or an unknown option, prints the header comment of `file` and exits. */
 export function commandLineOf<const O extends Options>(
   file: string,
   options: O,
   allowPositionals = true,
 ): { values: Values<O>; positionals: string[] } {
-  const [comment = ''] = readFileSync(file, 'utf8').split(' */\n', 1)
-  const usage = comment.replace('/**\n', '').replaceAll(/^ \* ?/gm, '')
+  const usage = usageOf(file)
   try {
     const { values, positionals } = parseArgs({
       allowPositionals,

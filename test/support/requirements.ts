@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 
 /** Reports work that cannot run. In the full run it throws instead, so that a failed installation cannot pass. */
 export function reportSkip(reason: string): void {
-  if (process.env['CI_FULL']) throw new Error(reason)
+  if (process.env['NO_SKIPS']) throw new Error(reason)
   console.log(`      skipped: ${reason}`)
 }
 

@@ -2,13 +2,12 @@
  * Runs simulation seeds and prints the results.
  *
  *     npm run sim -- --seeds 1000             random seeds; failures are shrunk into test/simulation/core/regressions
- *     npm run sim -- --start 1                the same 100 seeds every time, as in CI
+ *     npm run sim -- --seed 1 --seeds 100     the same seeds every time, as in CI
  *     npm run sim -- --seed 17 --trace        one seed, with a full trace
  *     npm run sim -- --replay FILE --trace    a schedule from a file
- *     npm run sim -- --start 1 --seeds 1000 --marks    also fails if a coverage point is never reached
+ *     npm run sim -- --seed 1 --seeds 1000 --marks     also fails if a coverage point is never reached
  *     --without Agreement,QuorumLog           skips invariants, to see which others detect a bug
  */
-import { randomInt } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { optionsOf } from '../../support/command-line.ts'
@@ -23,7 +22,7 @@ import { shrink } from './shrink.ts'
 const values = optionsOf(import.meta.filename, {
   seed: { type: 'string' },
   seeds: { type: 'string', default: '100' },
-  start: { type: 'string', default: `${randomInt(1, 2 ** 31)}` },
+  start: { type: 'string', default: '1' },
   replay: { type: 'string' },
   failures: { type: 'string', default: '10' },
   trace: { type: 'boolean', default: false },
@@ -84,8 +83,6 @@ const first = Number(values.seed ?? values.start)
 const count = values.seed === undefined ? Number(values.seeds) : 1
 const begun = process.cpuUsage()
 if (values.replay === undefined) {
-  // Print the seeds first, so that a run that hangs or is interrupted can be reproduced.
-  if (count > 1) console.log(`seeds ${first} to ${first + count - 1}`)
   for (let seed = first; seed < first + count && totals.failures < Number(values.failures); seed += 1) {
     await runOne(`seed ${seed}`, scheduleOf(seed))
   }

@@ -1,9 +1,9 @@
 /**
  * Searches small worlds exhaustively and prints their sizes:
  *
- *     npm run search                                     the CI suite
- *     npm run search -- --members 3 --deviations 4 --states 2000000
- *     npm run search -- --members 2 --deviations all     all interleavings
+ *     npm run sim -- search                                   the CI suite
+ *     npm run sim -- search --members 3 --deviations 4 --states 2000000
+ *     npm run sim -- search --members 2 --deviations all      all interleavings
  *
  * If an invariant is violated, prints the events that lead to the violation.
  */

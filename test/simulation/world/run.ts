@@ -1,10 +1,10 @@
 /**
  * Runs the whole library in the seeded world:
  *
- *     npm run world -- --seeds 500 [--start 1] [--processes 2]   many seeds; every kind of fault must occur
- *     npm run world -- --seed 17 [--timeline]                    one seed
- *     npm run world -- --scenario cleanUps                       plans that focus on one situation (scenarios.ts)
- *     npm run world -- --replay FILE [--timeline]                a saved plan
+ *     npm run sim -- library --seed 1 --seeds 500 [--processes 2]      many seeds; every kind of fault must occur
+ *     npm run sim -- library --seed 17 [--timeline]                    one seed
+ *     npm run sim -- library --scenario cleanUps                       plans that focus on one situation (scenarios.ts)
+ *     npm run sim -- library --replay FILE [--timeline]                a saved plan
  *
  * The first failing seed is shrunk, and its plan is written to `world-SEED.json`.
  */
@@ -138,6 +138,8 @@ async function report(plan: Plan, { violation, recorder }: Failure, isFirst: boo
   const operations = small.clients.reduce((sum, client) => sum + client.operations.length, 0)
   const again = await runPlan(small)
   const shown = 'violation' in again ? again : { violation, recorder }
-  console.log(`shrunk to ${small.faults.length} faults and ${operations} operations: npm run world -- --replay ${file}`)
+  console.log(
+    `shrunk to ${small.faults.length} faults and ${operations} operations: npm run sim -- library --replay ${file}`,
+  )
   console.log(timelineOf(shown.recorder, shown.violation.order))
 }

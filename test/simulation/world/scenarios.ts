@@ -431,6 +431,9 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   thresholds,
 }
 
-/** The plans of `npm run world`. One in four has small thresholds, and one in four has faults that random ones must not be combined with. */
+/**
+ * The plans of `npm run sim -- library`. One in four has small thresholds, and one in four has faults that random ones
+ * must not be combined with.
+ */
 export const mixed: Scenario = (seed) =>
   (({ 3: thresholds, 5: thresholds, 6: machines, 7: strays })[seed % 8] ?? planOf)(seed)

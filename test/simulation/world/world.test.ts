@@ -1,5 +1,5 @@
 /**
- * Runs the whole library in the seeded world with all checks, for a few seeds (`npm run world` runs more) and for saved
+ * Runs the whole library in the seeded world with all checks, for a few seeds (`npm run sim -- library` runs more) and for saved
  * regression plans. Also verifies that a run depends only on its plan.
  */
 import assert from 'node:assert/strict'
