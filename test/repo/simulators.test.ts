@@ -9,7 +9,7 @@ const sim = (...words: string[]) =>
 
 describe('npm run sim', () => {
   it('has a runner or test files for each simulator', () => {
-    const files = readdirSync('test/simulation', { recursive: true }).map((name) =>
+    const files = readdirSync('test/simulation', { recursive: true, encoding: 'utf8' }).map((name) =>
       `test/simulation/${name}`.replaceAll('\\', '/'),
     )
     for (const [name, { program, tests = [] }] of Object.entries(simulators)) {

@@ -13,15 +13,15 @@ async function start(permits: number) {
   const release = (held: Lock[]): Promise<unknown> => Promise.all(held.map((lock) => lock.release()))
   await ensemble.until(take(other).then(release))
   /** Leaves waiter nodes of `stopping` in the wait queue, and no lease. */
-  const stopWhileWaiting = async (fault: 'crash' | 'stall', calls = 1): Promise<Promise<Lock[]>[]> => {
-    const taking = Array.from({ length: calls }, () => take(stopping))
-    for (const call of taking) call.catch(() => {})
+  const stopWhileWaiting = async (fault: 'crash' | 'stall', calls = 1): Promise<{ resumed: Promise<unknown> }> => {
+    const resumed = Promise.all(Array.from({ length: calls }, () => take(stopping)))
+    resumed.catch(() => {})
     await ensemble.advance(1)
     if (fault === 'crash') ensemble.crash(stopping, { silently: true })
     else ensemble.pause(stopping, 3000)
     await ensemble.advance(20)
     assert.ok((await ensemble.until(leader.getChildren('/api/line'))).children.length >= calls)
-    return taking
+    return { resumed }
   }
   const dispose = () => ensemble[Symbol.asyncDispose]()
   return { ensemble, leader, other, take, release, stopWhileWaiting, [Symbol.asyncDispose]: dispose }
@@ -57,14 +57,14 @@ describe('leases that are requested beside locks @slow', () => {
   it("keep the stalled waiter's permit for it, and take a released one at once", async () => {
     await using stage = await start(2)
     const { ensemble, leader, other, take, release } = stage
-    const [stalled] = await stage.stopWhileWaiting('stall')
+    const { resumed } = await stage.stopWhileWaiting('stall')
     const first = await ensemble.until(take(leader), 300)
     const second = take(other)
     await ensemble.advance(1000)
     assert.equal((await ensemble.until(leader.getChildren('/api/leases'))).children.length, 1)
     await ensemble.until(release(first))
     await ensemble.until(second, 50)
-    await ensemble.until(stalled as Promise<Lock[]>, 3000)
+    await ensemble.until(resumed, 3000)
   })
 
   it('reserve no permit for an earlier waiter that has left', async () => {
