@@ -133,7 +133,8 @@ export class CallResults {
   #staleResultOf(call: AnsweredCall): CallResult | undefined {
     if (this.#session.options.readOnly !== true || call.kind !== 'read' || call.consistency !== 'session')
       return undefined
-    if (this.#host.serving || !this.#host.replica.isSound || !this.#mayReadStale(call.read)) return undefined
+    const { isSound, isRewound } = this.#host.replica
+    if (this.#host.serving || !isSound || isRewound === true || !this.#mayReadStale(call.read)) return undefined
     return this.#read(call, this.#session.identities)
   }
 
