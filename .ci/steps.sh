@@ -126,7 +126,7 @@ steps_of() {
       real_time $tests --folder modes
       ;;
     processes)
-      needs openssl gcc libc6-dev procps util-linux
+      needs openssl gcc libc6-dev iproute2 procps util-linux
       real_time npm run test:integration -- integration/processes/ container-networks certificate-checks \
         --skip /sharing.test --skip detected-crash
       real_time npm run test:integration -- --seeded integration/adapters/ integration/sockets/

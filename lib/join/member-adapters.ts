@@ -51,6 +51,9 @@ export class MemberAdapters {
       get waitingFor() {
         return transport.waitingFor
       },
+      get bindingMistake() {
+        return transport.bindingMistake
+      },
       get waitsForServer() {
         return transport.waitsForServer
       },
