@@ -3,7 +3,7 @@
  * When a worker dies, the master records a failure and deletes the assignment instead of moving it to another worker.
  */
 import { encodeAssignment } from '../../core/jobs/assignment-record.ts'
-import { backoffAfterCrash, describeCrash } from '../../core/jobs/run-record.ts'
+import { avoidedWith, backoffAfterCrash, describeCrash } from '../../core/jobs/run-record.ts'
 import { fromJson, toJson } from '../common/json.ts'
 import type { MirrorChange, MirrorNode } from '../common/mirror.ts'
 import { below } from '../common/paths.ts'
@@ -109,7 +109,8 @@ export class JobPlanner extends Planner {
     if (isLive) this.table.setTask({ id: name, group: assignment.group, worker: assignment.worker, stays: true })
     else if (assignment === undefined && item !== undefined && this.#mayStart(name, item, run, times)) {
       const { group, priority, czxid: order } = item
-      this.table.setTask({ id: name, group, priority, order, stays: true })
+      const avoided = run?.of === item.version ? run.deniedTo : undefined
+      this.table.setTask({ id: name, group, priority, order, stays: true, avoided })
       return []
     } else this.table.removeTask(name)
     if (assignment === undefined) {
@@ -187,9 +188,12 @@ export class JobPlanner extends Planner {
     const { group, version } = item as JobItem
     const last = run?.of === version ? run : undefined
     const { failures = 0, error, errors, crashed } = last ?? {}
+    // A worker that may not read the job returns it without a record. Add the worker now, or it would get every retry.
+    const deniedTo = last?.deniedTo && avoidedWith(last.deniedTo, worker)
     const attempt = (last?.attempt ?? 0) + 1
     const path = this.#runPath(name)
-    const data = toJson({ attempt, failures, error, errors, of: version, worker, by, crashed } satisfies RunRecord)
+    const record: RunRecord = { attempt, failures, error, errors, of: version, worker, by, crashed, deniedTo }
+    const data = toJson(record)
     return [
       run === undefined ? { type: 'create', path, data } : { type: 'setData', path, data, version: run.version },
       {

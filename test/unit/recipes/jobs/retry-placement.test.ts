@@ -1,0 +1,224 @@
+/** Which worker gets the retry of a failed job, step or task. */
+import assert from 'node:assert/strict'
+import { avoidedMax, avoidedWith } from '../../../../lib/core/jobs/run-record.ts'
+import { type Coord, CREATOR_ALL_ACL } from '../../../../lib/index.ts'
+import type { JobRun, Jobs, JobWorkOptions } from '../../../../lib/recipes/jobs/jobs.ts'
+import type { TaskRun, WorkersOptions } from '../../../../lib/recipes/workers/workers.ts'
+import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { testWith } from '../../../support/with-fixture.ts'
+import { jobsWith } from './jobs-with.ts'
+
+const open = () => createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
+const test = testWith(open, 'coords')
+type Ensemble = Awaited<ReturnType<typeof open>>
+
+const untilAborted = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
+  new Promise((resolve) => signal.addEventListener('abort', resolve))
+
+/** Notes the worker of each attempt, and fails the first `failures` attempts. */
+function failing(failures: number): { readonly tried: number[]; attempt(worker: number): void } {
+  const tried: number[] = []
+  return {
+    tried,
+    attempt(worker) {
+      if (tried.push(worker) <= failures) throw new Error('no database')
+    },
+  }
+}
+
+/** Starts one worker for each queue. `fn` receives the worker's index. */
+async function work(
+  ensemble: Ensemble,
+  queues: readonly Jobs<unknown>[],
+  fn: (worker: number, run: JobRun, value: unknown) => unknown,
+  options: JobWorkOptions = {},
+): Promise<void> {
+  for (const [index, jobs] of queues.entries())
+    (await ensemble.until(jobs.work((value, run) => fn(index, run, value), options))).on('failed', () => {})
+}
+
+async function runOne(ensemble: Ensemble, jobs: Jobs<unknown>, value: unknown = 1): Promise<void> {
+  const job = await ensemble.until(jobs.submit(value))
+  await ensemble.until(job.result(), 600_000)
+}
+
+for (const [assigner, session] of Object.entries({ dispatcher: {}, 'fallback master': { level: 3 } }))
+  describe(`the retry of a job, assigned by the ${assigner}`, () => {
+    const queuesOf = (coords: readonly Coord<unknown>[]) => coords.map((coord) => jobsWith(coord, session))
+
+    test('reaches every worker before it returns to one @slow', async (ensemble, coords) => {
+      const queues = queuesOf(coords)
+      const { tried, attempt } = failing(5)
+      await work(ensemble, queues, attempt, { capacity: 10 })
+      await runOne(ensemble, queues[0] as Jobs<unknown>)
+      assert.deepEqual(
+        [tried.slice(0, 3).sort(), tried.slice(3).sort()],
+        [
+          [0, 1, 2],
+          [0, 1, 2],
+        ],
+      )
+    })
+
+    test('avoids the worker after a long delay, and after a timeout @slow', async (ensemble, coords) => {
+      const queues = queuesOf(coords)
+      const tried: number[] = []
+      const fn = async (worker: number, run: JobRun): Promise<void> => {
+        run.retryInMs = 20_000
+        if (tried.push(worker) === 1) throw new Error('no database')
+        if (tried.length === 2) await untilAborted(run)
+      }
+      await work(ensemble, queues, fn, { timeoutMs: 100 })
+      await runOne(ensemble, queues[0] as Jobs<unknown>)
+      assert.deepEqual(tried.sort(), [0, 1, 2])
+    })
+
+    test('stays on its worker, without a further delay, if no other is free @slow', async (ensemble, coords) => {
+      const queues = queuesOf(coords.slice(0, 2))
+      const [jobs] = queues as [Jobs<unknown>]
+      const { tried, attempt } = failing(2)
+      await work(ensemble, queues, (worker, run, value) => (value === 'long' ? untilAborted(run) : attempt(worker)))
+      await ensemble.until(jobs.submit('long'))
+      await ensemble.advance(2000)
+      const start = ensemble.now
+      await runOne(ensemble, jobs)
+      assert.deepEqual([tried.length, new Set(tried).size], [3, 1])
+      assert.ok(ensemble.now - start < 3200, `the backoffs of 1 s and 2 s took ${ensemble.now - start} ms`)
+    })
+  })
+
+describe('the retry of a protected job', () => {
+  async function protect(coord: Coord<unknown>): Promise<Jobs<unknown>> {
+    for (const parent of ['items', 'inbox', 'workers', 'ended', 'failed'])
+      await coord.create(`/jobs/mails/${parent}`, undefined, { parents: true })
+    await coord.addAuth('digest', 'service:password')
+    return coord.jobs('mails', { acl: CREATOR_ALL_ACL })
+  }
+
+  test('returns to the only worker that may read it, and loses no attempt @slow', async (ensemble, [a, b, c]) => {
+    const jobs = await ensemble.until(protect(a))
+    const { tried, attempt } = failing(3)
+    await work(ensemble, [jobs, b.jobs('mails'), c.jobs('mails')], attempt, { attempts: 4 })
+    await runOne(ensemble, jobs)
+    assert.deepEqual(tried, [0, 0, 0, 0])
+  })
+
+  test('is not kept by a worker that may not read it, with the fallback master @slow', async (ensemble, [a, b]) => {
+    const jobs = jobsWith(a, { level: 3 })
+    const { tried, attempt } = failing(1)
+    await work(ensemble, [jobs], attempt)
+    const job = await ensemble.until(jobs.submit(1, { id: 'x' }))
+    while (tried.length === 0) await ensemble.advance(100)
+    await ensemble.until(a.addAuth('digest', 'service:password'))
+    await ensemble.until(a.setAcl('/jobs/mails/items/x', CREATOR_ALL_ACL))
+    await work(ensemble, [jobsWith(b, { level: 3 })], () => assert.fail('this worker may not read the job'))
+    await ensemble.until(job.result(), 5000)
+    assert.deepEqual(tried, [0, 0])
+  })
+})
+
+describe('the retry of a step', () => {
+  test('reaches every worker, and the next step starts afresh @slow', async (ensemble, coords) => {
+    const queues = coords.map((coord) => coord.jobs('mails'))
+    const [first, second] = [failing(2), failing(2)]
+    await work(ensemble, queues, async (worker, run) => {
+      await run.step('first', () => first.attempt(worker))
+      await run.step('second', () => second.attempt(worker))
+    })
+    await runOne(ensemble, queues[0] as Jobs<unknown>)
+    assert.deepEqual(
+      [first.tried.sort(), second.tried.sort()],
+      [
+        [0, 1, 2],
+        [0, 1, 2],
+      ],
+    )
+  })
+
+  test('reaches every worker beside a parallel step and a pending event @slow', async (ensemble, coords) => {
+    const queues = coords.map((coord) => coord.jobs('mails'))
+    const { tried, attempt } = failing(2)
+    await work(ensemble, queues, async (worker, run) => {
+      const steps = Promise.all([run.step('a', () => attempt(worker)), run.step('b', () => ensemble.sleep(100))])
+      await Promise.race([steps, run.waitFor('cancel')])
+    })
+    await runOne(ensemble, queues[0] as Jobs<unknown>)
+    assert.deepEqual(tried.sort(), [0, 1, 2])
+  })
+})
+
+describe('the list of workers that a retry avoids', () => {
+  it('names each worker once, and keeps the most recent workers', () => {
+    assert.deepEqual(avoidedWith(['a', 'b'], 'a'), ['b', 'a'])
+    const full = Array.from({ length: avoidedMax }, (_, index) => `${index}`)
+    assert.deepEqual(avoidedWith(full, 'new'), [...full.slice(1), 'new'])
+  })
+})
+
+describe('the retry of a task', () => {
+  async function start(
+    ensemble: Ensemble,
+    options: WorkersOptions,
+    fn: (worker: number, run: TaskRun, value: unknown) => unknown,
+  ) {
+    for (const [index, coord] of ensemble.coords.entries()) {
+      const working = coord.workers('/w', options).work((value, run) => fn(index, run, value), { capacity: 10 })
+      ;(await ensemble.until(working)).on('failed', () => {})
+    }
+    return (ensemble.coords[0] as Coord<unknown>).workers('/w', options)
+  }
+
+  for (const policy of ['balanced', 'capacity'] as const)
+    test(`reaches every worker before it returns to one, with '${policy}' @slow`, async (ensemble) => {
+      const { tried, attempt } = failing(5)
+      const workers = await start(ensemble, { policy }, attempt)
+      const task = await ensemble.until(workers.submit(1))
+      assert.equal(await ensemble.until(task.finished()), 'done')
+      assert.deepEqual([tried.slice(0, 3).sort(), tried.slice(3)], [[0, 1, 2], tried.slice(0, 3)])
+    })
+
+  test('prefers a busier worker that has not failed it @slow', async (ensemble) => {
+    const { tried, attempt } = failing(1)
+    const workers = await start(ensemble, {}, (worker, run, value) =>
+      value === 'long' ? untilAborted(run) : attempt(worker),
+    )
+    await ensemble.until(Promise.all([workers.submit('long'), workers.submit('long')]))
+    await ensemble.until((await ensemble.until(workers.submit(1))).finished())
+    assert.equal(new Set(tried).size, 2)
+  })
+
+  test("stays on its worker with 'sticky' @slow", async (ensemble) => {
+    const { tried, attempt } = failing(3)
+    const workers = await start(ensemble, { policy: 'sticky' }, attempt)
+    await ensemble.until((await ensemble.until(workers.submit(1))).finished())
+    assert.deepEqual([tried.length, new Set(tried).size], [4, 1])
+  })
+
+  test('moves a partition to another worker that is equally loaded @slow', async (ensemble) => {
+    const { tried, attempt } = failing(2)
+    const workers = await start(ensemble, {}, (worker, run) => {
+      attempt(worker)
+      return untilAborted(run)
+    })
+    await ensemble.until(workers.partition({ a: 1 }))
+    await ensemble.advance(5000)
+    assert.deepEqual(tried.sort(), [0, 1, 2])
+  })
+
+  test('keeps partitions balanced, and interrupts no healthy partition @slow', async (ensemble) => {
+    const { attempt } = failing(2)
+    const started: unknown[] = []
+    const workers = await start(ensemble, {}, (worker, run, value) => {
+      started.push(value)
+      if (value === 'a') attempt(worker)
+      return untilAborted(run)
+    })
+    await ensemble.until(workers.partition({ a: 'a', b: 'b', c: 'c' }))
+    await ensemble.advance(5000)
+    assert.deepEqual(started.sort(), ['a', 'a', 'a', 'b', 'c'])
+    assert.deepEqual(
+      (await ensemble.until(workers.status())).workers.map(({ tasks }) => tasks),
+      [1, 1, 1],
+    )
+  })
+})
