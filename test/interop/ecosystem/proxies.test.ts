@@ -10,7 +10,7 @@ import { operatorPage } from 'embedded-coord/adapters/operator'
 import { connectZooKeeper, serveZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
-import { memberTls } from '../../integration/adapters/certificates.ts'
+import { memberTls, strangerTls } from '../../integration/adapters/certificates.ts'
 import { until } from '../../integration/sockets/fixture.ts'
 import { relocate, usePageProject } from '../../repo/docs/page-project.ts'
 import { snippetOf } from '../../repo/docs/pages.ts'
@@ -134,6 +134,53 @@ describe('the manual’s `serveClients` behind nginx with TLS', () => {
       await connect(url, { token: 'expired' }).then((other) => other.close(), (error) => console.log(error.code))`
     const client = await project.start(code, { NODE_EXTRA_CA_CERTS: 'ca.crt' })
     assert.match(await client.end(), /^COORD_AUTH_FAILED$/m)
+  })
+
+  it('admits only a client with a certificate and the password, and shows no header', async function () {
+    requireProgram(this, 'nginx')
+    const [port = 0, application = 0] = await freePorts(2)
+    const own = (index: number): string =>
+      snippetOf('docs/operations/proxies.md', 'Client certificates and Basic authentication', index)
+    await project.start(`import { joinEnsemble } from 'embedded-coord'
+      const coord = await joinEnsemble()
+      const isValid = async (token) => token === 'valid'
+      ${relocate(block(0), { 3000: application })}`)
+    const tls = `${relocate(block(2), { 443: `127.0.0.1:${port}` })}\n${own(0)}`.replaceAll(
+      /\/etc\/nginx(\/tls)?/g,
+      'FOLDER',
+    )
+    const options = nginxWith(port, relocate(block(1), { ':3000': `:${application}`, 'listen 8080;': tls }), {
+      'shop.crt': memberTls.cert.toString(),
+      'shop.key': memberTls.key.toString(),
+      'clients-ca.crt': strangerTls.cert.toString(),
+      'shop.htpasswd': 'shop:{PLAIN}s3cr3t\n',
+    })
+    // As root, nginx would run its workers as a user who may not read the password file.
+    await using _proxy = await Neighbour.start({
+      ...options,
+      args: (folder) => [...options.args(folder), '-g', 'master_process off;'],
+    })
+    writeFileSync(`${project.folder()}/ca.crt`, memberTls.ca)
+    const run = async ({ cert, key }: typeof memberTls, password: string, more = ''): Promise<string> => {
+      writeFileSync(`${project.folder()}/client.crt`, cert)
+      writeFileSync(`${project.folder()}/client.key`, key)
+      const code = relocate(own(1), { 'shop.example': `127.0.0.1:${port}`, '  token:': `${more} token:` })
+      const [imports, call] = code.split('\n\n')
+      const program = `${imports}
+        try {
+          ${call}
+          console.log(await client.withLock('/lock', () => 'locked'))
+          await client.close()
+        } catch (error) { console.log(error) }`
+      return (await project.start(program, { TOKEN: 'valid', PROXY_PASSWORD: password })).end()
+    }
+    assert.equal(await run(strangerTls, 's3cr3t'), 'locked\n')
+    const stopEarly = 'signal: (globalThis.stop = new AbortController()).signal, onWaiting: (why) => stop.abort(why),'
+    const wrongPassword = await run(strangerTls, 'wrong', stopEarly)
+    assert.match(wrongPassword, /status 401.*headers option/)
+    const wrongCertificate = await run(memberTls, 's3cr3t', stopEarly)
+    assert.match(wrongCertificate, /status 400.*client certificate/)
+    assert.doesNotMatch(wrongPassword + wrongCertificate, /Basic |c2hvcDp/)
   })
 })
 
