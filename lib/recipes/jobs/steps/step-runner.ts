@@ -519,7 +519,7 @@ export class StepRunner {
     // An interrupted step resumes at the point of the replay at which it was called.
     const isResuming = isActive && this.#tasks.preparing.size > 0 && this.#calls.position < this.#lastReplayedAt
     if (this.#holds === 0 && !isResuming && this.#deliver()) return
-    if (isActive) this.#tasks.releaseDue()
+    if (isActive && !this.#endsForRetry) this.#tasks.releaseDue()
     this.#startDue()
     if (this.#state === 'finishing' && this.#tasks.executing.size > 0) {
       const hasReturned = 'value' in (this.#settlement as Settlement)
@@ -530,6 +530,16 @@ export class StepRunner {
     if (isActive && this.#writer.size === 0 && this.#calls.isCaughtUp)
       for (const record of this.#waits.takeExpired()) this.#writer.add({ record })
     return this.#writer.size > 0 ? this.#writer.flush() : this.#rest()
+  }
+
+  /**
+   * Whether only failed steps are left, so that `#rest` will end the run. Their retries then go to another worker, even
+   * if a short backoff has already ended.
+   */
+  get #endsForRetry(): boolean {
+    const { hasUnreported, hasImminentRetry, executing, preparing } = this.#tasks
+    const isIdle = executing.size + preparing.size + this.#due.length === 0
+    return hasUnreported && isIdle && !hasImminentRetry && this.#state === 'running' && this.#calls.isBlocked
   }
 
   #deliver(): boolean {

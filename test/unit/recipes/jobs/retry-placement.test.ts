@@ -135,6 +135,19 @@ describe('the retry of a step', () => {
     )
   })
 
+  test('reaches every worker without a backoff @slow', async (ensemble, coords) => {
+    const queues = coords.map((coord) => coord.jobs('mails'))
+    const { tried, attempt } = failing(2)
+    await work(ensemble, queues, (worker, run) =>
+      run.step('send', (step) => {
+        step.retryInMs = 0
+        attempt(worker)
+      }),
+    )
+    await runOne(ensemble, queues[0] as Jobs<unknown>)
+    assert.deepEqual(tried.sort(), [0, 1, 2])
+  })
+
   test('reaches every worker beside a parallel step and a pending event @slow', async (ensemble, coords) => {
     const queues = coords.map((coord) => coord.jobs('mails'))
     const { tried, attempt } = failing(2)
