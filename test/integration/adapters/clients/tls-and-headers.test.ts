@@ -142,7 +142,7 @@ describe('the tls and headers options of connect', () => {
       for (const options of [{ tls: { ca } }, { headers: () => ({}) }])
         await assert.rejects(connectInBrowser('wss://127.0.0.1/coord', options), {
           name: 'TypeError',
-          message: new RegExp(`^${Object.keys(options)} is not available in browsers, which`),
+          message: new RegExp(`^${Object.keys(options).join()} is not available in browsers, which`),
         })
     } finally {
       if (original === undefined) Reflect.deleteProperty(globalThis, 'WebSocket')

@@ -12,11 +12,13 @@ const open = () => createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' 
 const test = testWith(open, 'coords')
 type Ensemble = Awaited<ReturnType<typeof open>>
 
+const sorted = (workers: readonly number[]): number[] => workers.toSorted((a, b) => a - b)
+
 const untilAborted = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
   new Promise((resolve) => signal.addEventListener('abort', resolve))
 
 /** Notes the worker of each attempt, and fails the first `failures` attempts. */
-function failing(failures: number): { readonly tried: number[]; attempt(worker: number): void } {
+function failing(failures: number): { readonly tried: number[]; readonly attempt: (worker: number) => void } {
   const tried: number[] = []
   return {
     tried,
@@ -52,7 +54,7 @@ for (const [assigner, session] of Object.entries({ dispatcher: {}, 'fallback mas
       await work(ensemble, queues, attempt, { capacity: 10 })
       await runOne(ensemble, queues[0] as Jobs<unknown>)
       assert.deepEqual(
-        [tried.slice(0, 3).sort(), tried.slice(3).sort()],
+        [sorted(tried.slice(0, 3)), sorted(tried.slice(3))],
         [
           [0, 1, 2],
           [0, 1, 2],
@@ -70,7 +72,7 @@ for (const [assigner, session] of Object.entries({ dispatcher: {}, 'fallback mas
       }
       await work(ensemble, queues, fn, { timeoutMs: 100 })
       await runOne(ensemble, queues[0] as Jobs<unknown>)
-      assert.deepEqual(tried.sort(), [0, 1, 2])
+      assert.deepEqual(sorted(tried), [0, 1, 2])
     })
 
     test('stays on its worker, without a further delay, if no other is free @slow', async (ensemble, coords) => {
@@ -127,7 +129,7 @@ describe('the retry of a step', () => {
     })
     await runOne(ensemble, queues[0] as Jobs<unknown>)
     assert.deepEqual(
-      [first.tried.sort(), second.tried.sort()],
+      [sorted(first.tried), sorted(second.tried)],
       [
         [0, 1, 2],
         [0, 1, 2],
@@ -145,7 +147,7 @@ describe('the retry of a step', () => {
       }),
     )
     await runOne(ensemble, queues[0] as Jobs<unknown>)
-    assert.deepEqual(tried.sort(), [0, 1, 2])
+    assert.deepEqual(sorted(tried), [0, 1, 2])
   })
 
   test('reaches every worker beside a parallel step and a pending event @slow', async (ensemble, coords) => {
@@ -156,7 +158,7 @@ describe('the retry of a step', () => {
       await Promise.race([steps, run.waitFor('cancel')])
     })
     await runOne(ensemble, queues[0] as Jobs<unknown>)
-    assert.deepEqual(tried.sort(), [0, 1, 2])
+    assert.deepEqual(sorted(tried), [0, 1, 2])
   })
 })
 
@@ -187,7 +189,7 @@ describe('the retry of a task', () => {
       const workers = await start(ensemble, { policy }, attempt)
       const task = await ensemble.until(workers.submit(1))
       assert.equal(await ensemble.until(task.finished()), 'done')
-      assert.deepEqual([tried.slice(0, 3).sort(), tried.slice(3)], [[0, 1, 2], tried.slice(0, 3)])
+      assert.deepEqual([sorted(tried.slice(0, 3)), tried.slice(3)], [[0, 1, 2], tried.slice(0, 3)])
     })
 
   test('prefers a busier worker that has not failed it @slow', async (ensemble) => {
@@ -215,14 +217,14 @@ describe('the retry of a task', () => {
     })
     await ensemble.until(workers.partition({ a: 1 }))
     await ensemble.advance(5000)
-    assert.deepEqual(tried.sort(), [0, 1, 2])
+    assert.deepEqual(sorted(tried), [0, 1, 2])
   })
 
   test('keeps partitions balanced, and interrupts no healthy partition @slow', async (ensemble) => {
     const { attempt } = failing(2)
-    const started: unknown[] = []
+    const started: string[] = []
     const workers = await start(ensemble, {}, (worker, run, value) => {
-      started.push(value)
+      started.push(String(value))
       if (value === 'a') attempt(worker)
       return untilAborted(run)
     })
