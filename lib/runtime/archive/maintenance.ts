@@ -2,6 +2,7 @@
  * The leader's background work (rule A9): checks that the archive is intact, writes a snapshot when the log has grown
  * long, and deletes garbage. None of the three waits for another, and their failures delay no confirmation.
  */
+import { allSettled } from '../../base/all-settled.ts'
 import { formatZxid, type Zxid } from '../../base/zxid.ts'
 import type { LeaseRecord } from '../../core/lease/record.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -79,7 +80,7 @@ export class Maintenance {
     const deleteNext = async (): Promise<void> => {
       for (const { name } of garbage) await store.delete(name, signal)
     }
-    const results = await Promise.allSettled(Array.from({ length: concurrentDeletes }, deleteNext))
+    const results = await allSettled(Array.from({ length: concurrentDeletes }, deleteNext))
     for (const result of results) if ('reason' in result) throw result.reason
   }
 

@@ -36,7 +36,8 @@ export class SessionIdentities {
     }
     try {
       const found = this.#authentication.authenticate(call.scheme, call.credentials, this.#superDigest, isWanted)
-      if (!(found instanceof Promise)) return this.#add(found)
+      // `instanceof Promise` would fail if the application has replaced the global `Promise`.
+      if (!('then' in found)) return this.#add(found)
       this.verifying = call
       found.then(
         (identities) => finish(() => this.#add(identities)),

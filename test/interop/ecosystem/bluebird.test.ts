@@ -34,6 +34,15 @@ describe('with Bluebird as the global Promise', () => {
     assert.equal(printed, '10')
   })
 
+  it('an asynchronous authentication scheme works', async () => {
+    const printed = await printedBy(`
+      const coord = await joinEnsemble()
+      await coord.addAuth('scrypt', 'ann:secret')
+      console.log((await coord.whoAmI()).at(-1).id)
+      await coord.close()`)
+    assert.equal(printed, 'ann')
+  })
+
   it('FileStorage rejects a commit whose log write fails beside a checkpoint', async () => {
     const printed = await printedBy(`
       const storage = new FileStorage('store')
