@@ -6,6 +6,7 @@
 import { channel } from 'node:diagnostics_channel'
 import type { Worker } from 'node:worker_threads'
 import { asListener } from '../api/events/emit.ts'
+import { pickOptions } from '../api/options/join-option-scopes.ts'
 import type { JoinOptions } from '../api/options/join-options.ts'
 import { codecOf } from '../api/values/values.ts'
 import { defaultJoinTimeoutMs, Joining } from '../api/waiting/joining.ts'
@@ -67,7 +68,8 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   const codec = codecOf(options.valueEncoding)
   const { clock, entropy, timeoutMs } = parts
   const { stallAllowanceMs = timeoutMs } = options
-  const movable = movableOptions({ ...options, bootstrap: undefined, ...(fileStorage && { storage: undefined }) })
+  const given = pickOptions(options, () => true)
+  const movable = movableOptions({ ...given, bootstrap: undefined, ...(fileStorage && { storage: undefined }) })
   if (signal?.aborted === true) throw abortError(signal)
   const incarnation = context.beginIncarnation()
   const memory = new SharedArrayBuffer(pulseBytes)

@@ -1,7 +1,7 @@
 /** Options are read by name and at the call, so any kind of object works and can be reused. */
 import assert from 'node:assert/strict'
 import { roundDurations } from '../../../lib/api/options/checks.ts'
-import { type Coord, OPEN_ACL } from '../../../lib/index.ts'
+import { type Coord, joinEnsemble, OPEN_ACL } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { codeOf } from '../../support/outcomes.ts'
 
@@ -92,6 +92,24 @@ const calls: Readonly<Record<string, readonly [(coord: Coord, pass: Pass) => Pro
       }),
     'COORD_TIMEOUT',
   ],
+  'jobs.schedule': [
+    async (coord, pass) => {
+      const jobs = coord.jobs('jobs')
+      const start = () => pass({ timeZone: 'Mars/Base' }, (options) => jobs.schedule('a', '0 3 * * *', 1, options))
+      assert.throws(start, /Mars\/Base/)
+      return (await jobs.list('waiting')).length
+    },
+    0,
+  ],
+  'step.write': [
+    async (coord, pass) => {
+      const operation = { type: 'create', path: '/node', acl } as const
+      await coord.jobs('jobs').work((_, run) => run.step('a', (step) => pass(operation, (it) => step.write(it))))
+      await (await coord.jobs('jobs').submit(1)).result()
+      return describeNode(coord)
+    },
+    ['persistent', acl],
+  ],
   'cache.set': [
     async (coord, pass) => {
       const cache = await coord.cache('/node')
@@ -135,6 +153,13 @@ describe('options @slow', () => {
         await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
         assert.deepEqual(await ensemble.until(call(ensemble.coords[0], pass)), expected)
       })
+})
+
+describe('the options of joinEnsemble @slow', () => {
+  it("reach a member's thread if they are getters", async () => {
+    await using coord = await joinEnsemble(withGetters({ thread: true, name: 'alpha', joinTimeoutMs: 600_000 }))
+    assert.equal(coord.member.name, 'alpha')
+  })
 })
 
 describe('an argument', () => {

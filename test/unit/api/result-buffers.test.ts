@@ -84,6 +84,16 @@ describe('the buffer of a result @slow', () => {
       }
     })
 
+  it("can be overwritten by a job's parse without changing the job", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.jobs('jobs', { parse: (found) => (found as Bytes).fill(0) }).submit(bytesOf(20_000)))
+    assert.deepEqual(
+      await ensemble.until(received((resolve) => coord.jobs<Bytes>('jobs').work(resolve))),
+      bytesOf(20_000),
+    )
+  })
+
   for (const [name, read] of Object.entries(localReads)) {
     it(`can be overwritten after ${name}, while writes are being replicated`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: 5 })

@@ -1,6 +1,7 @@
 /** One execution of a step's function. */
 import { setMaxListeners } from 'node:events'
 import { textOfError } from '../../../api/errors/error-text.ts'
+import { isPlain, pick } from '../../../api/options/checks.ts'
 import { encodeValue } from '../../../api/values/values.ts'
 import type { ScopedCaller } from '../../../api/work-scope.ts'
 import type { MultiOperation } from '../../../api/znodes.ts'
@@ -11,6 +12,8 @@ import { labelOf } from './step-errors.ts'
 import { registerStepSignal } from './step-handover.ts'
 import type { StepHost } from './step-host.ts'
 import { watchQuietly } from './step-promise.ts'
+
+const operationFields = ['type', 'path', 'data', 'mode', 'acl', 'ttlMs', 'version']
 
 /** The argument of a step's function. */
 export interface Step {
@@ -113,7 +116,8 @@ export class StepExecution {
     let hasReturned = false
     const write = (...added: MultiOperation<unknown>[]): void => {
       if (hasReturned) throw new TypeError(`step.write() was called after the step ${labelOf(name)} returned`)
-      for (const operation of added) {
+      for (const given of added) {
+        const operation = isPlain(given) ? given : pick(given, operationFields)
         const data = 'data' in operation ? { data: encodeValue(context.codec, operation.data) } : {}
         operations.push({ ...operation, ...data, path: absolutePath(context, operation.path) } as MultiOperation)
       }
