@@ -1,5 +1,6 @@
 /** Runs both adapters through their conformance suites, and in an ensemble: `node --test adapters.test.ts`. */
 import assert from 'node:assert/strict'
+import { copyFileSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,10 +15,20 @@ describe('SqliteStorage', () => {
     test,
     async factory() {
       const directory = await mkdtemp(join(tmpdir(), 'sqlite-'))
-      const file = join(directory, 'coord.db')
+      let file = join(directory, 'coord.db')
+      let latest: SqliteStorage | undefined
       return {
-        storage: () => new SqliteStorage(file),
+        storage() {
+          latest = new SqliteStorage(file)
+          return latest
+        },
         rival: () => new SqliteStorage(file),
+        // A copy of the open database's files is what `kill -9` would leave. It does not reveal a missing sync.
+        async crash() {
+          for (const suffix of ['', '-wal']) copyFileSync(file + suffix, `${file}.copy${suffix}`)
+          file += '.copy'
+          await latest?.close()
+        },
         async damage(bytes) {
           const content = await readFile(file)
           content[content.indexOf(bytes)] = 0

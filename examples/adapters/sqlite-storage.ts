@@ -41,6 +41,12 @@ export class SqliteStorage implements Storage {
     }
   }
 
+  /** If this fails, the member calls `open`, which reconnects and reports any damage. */
+  async readBack(): Promise<StoredState> {
+    if (this.#db === undefined) throw new CoordError('COORD_CLOSED')
+    return read(this.#db)
+  }
+
   async commit(change: StorageChange): Promise<void> {
     let db = this.#db
     if (db === undefined) throw new CoordError('COORD_CLOSED')

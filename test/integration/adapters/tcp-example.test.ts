@@ -8,6 +8,7 @@ import { type TestFunction, transportSuite } from '../../../lib/suites/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { expectKilled } from '../../unit/suites/run-suite.ts'
+import { test, until } from '../sockets/fixture.ts'
 
 const suiteOf = (Transport: typeof TcpTransport) => (test: TestFunction) =>
   transportSuite({
@@ -34,8 +35,27 @@ describe('the TCP transport of the examples', () => {
     ['written is not called while a frame is still queued', 'write(frame, ', 'write(frame); setImmediate('],
     ['bufferedBytes counts the frames that are still queued', 'this.#socket.writableLength', '0'],
     ['close writes the frames that are still queued', 'destroySoon()', 'destroy()'],
+    ['unprovenBytesMax does not limit a connection after admit', 'admit(): void', 'unused(): void'],
   ] as const)
     it(`fails "${killer}" with that mistake`, async () => expectKilled(suiteOf(await mutated(sound, faulty)), killer))
+
+  test('names its fixed port as its place, and closes a connection that sends too much before admit', async (world) => {
+    const [port] = (await freePorts(1)) as [number]
+    const transport = new TcpTransport(port)
+    world.defer(() => transport.close())
+    const limits = { frameBytesMax: 1000, unprovenBytesMax: 100, dialTimeoutMs: 60_000 }
+    const events: (number | string)[] = []
+    const handlers = {
+      frame: ({ length }: Uint8Array) => events.push(length),
+      closed: (reason: string) => events.push(reason),
+    }
+    const { address, place } = await transport.listen((connection) => connection.open(handlers), limits)
+    assert.deepEqual([place?.name, place?.isOpen()], [`port ${port}`, true])
+    const connection = await transport.dial(address, limits, new AbortController().signal)
+    for (const size of [60, 60]) connection.send(new Uint8Array(size))
+    await until('the connection closes', () => events.length === 2)
+    assert.deepEqual(events, [60, 'the peer sent too much before authenticating'])
+  })
 
   it('gets a socket error from the suite, which would be uncaught without its listener', async () => {
     const Transport = await mutated(

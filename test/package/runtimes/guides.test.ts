@@ -83,6 +83,6 @@ describe('the guides', function () {
     await project.run([join(process.cwd(), 'node_modules/.bin/tsc'), ...flags, 'adapters.test.ts'])
     const output = await project.run([newestBinary('node-24'), '--test', '--test-reporter=tap', 'adapters.test.ts'])
     const missing = [...output.matchAll(/# SKIP .* has no (\w+)/g)].map(([, method]) => method)
-    assert.deepEqual(missing, ['readBack', 'crash', 'crash', 'dialer'])
+    assert.deepEqual(missing, ['dialer'])
   })
 })
