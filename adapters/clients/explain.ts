@@ -24,7 +24,8 @@ const untrustedCodes: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ])
 
-export function explain(address: string, error: unknown): string {
+/** @param caOption - The option with which the user passes a CA. */
+export function explain(address: string, error: unknown, caOption: string = 'tls.ca'): string {
   // A browser-style WebSocket, such as jsdom's, provides no error object.
   if (error === undefined)
     return `cannot connect to ${address}: the server is unreachable, or this page's origin is not allowed by the origins option of serveClients`
@@ -36,7 +37,7 @@ export function explain(address: string, error: unknown): string {
     return `${address} refuses the connection (HTTP status ${status})${why === undefined ? '' : `: ${why}`}${proxy}`
   }
   if (untrustedCodes.has(code))
-    return `this process does not trust the certificate of ${address} (${message}): pass its CA as tls.ca, or start the process with NODE_EXTRA_CA_CERTS=<file of its CA>`
+    return `this process does not trust the certificate of ${address} (${message}): pass its CA as ${caOption}, or start the process with NODE_EXTRA_CA_CERTS=<file of its CA>`
   if (/_ALERT_(CERTIFICATE_\w+|BAD_CERTIFICATE|UNKNOWN_CA)$/.test(code))
     return `${address} requires a valid client certificate (${code})`
   return explainError(address, error as Error)

@@ -72,8 +72,7 @@ describe('command line validation', () => {
 
   it('rejects connection flags that would have no effect', () => {
     assert.throws(() => new Ensemble({ peers: '' }, {}), /--peers is empty/)
-    const tls = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' }
-    assert.throws(() => new Ensemble({ url: 'wss://127.0.0.1:1/coord', ...tls }, {}), /NODE_EXTRA_CA_CERTS/)
+    assert.throws(() => new Ensemble({ url: 'wss://127.0.0.1:1/coord', cert: 'tls.crt' }, {}), /--cert and --key/)
   })
 })
 
