@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type CliAdapters, runCli as runAsScript } from '../../../../adapters/cli/index.ts'
 import { MemoryNetwork } from '../../../../adapters/transport-memory/index.ts'
+import { webSocketTransport } from '../../../../adapters/transport-websocket/index.ts'
 import type { JoinOptions } from '../../../../lib/index.ts'
 import type { Connection, ConnectionHandlers, Transport } from '../../../../lib/ports/index.ts'
 import { warningsOf } from '../../../support/coords.ts'
@@ -75,6 +76,13 @@ describe('the CLI with a custom transport', () => {
       await until('the store fails', () => coord.state !== 'connected')
       assert.match((await cli(['why'])).text, /the disk is gone/)
     })
+
+  test('reaches a WebSocket member through a wrapper around the WebSocket transport', async (world) => {
+    const { member } = await world.join({ listen: { port: 0 }, secret })
+    const transport = wrappedTransport(webSocketTransport())
+    const { code, error } = await runWith({ transport }, ['ls', '/', '--peers', member.address, ...timeout])
+    assert.equal(code, 0, error)
+  })
 
   test('is kept out by forOperators: false', async (world) => {
     const { cli } = await start(world, wrapping({ connection: () => ({ forOperators: false }) }))
