@@ -326,7 +326,12 @@ export class Execution {
           'multi',
           operation.operations.map((sub) => this.#sub(sub)),
         )
-        return { error, results: response?.map((result) => this.#result(result)) }
+        // ZooKeeper 3.8.0 omits the stat of a create2 operation. Later releases and the gateway return it.
+        const withoutStat = (result: WireResult, at: number): WireResult =>
+          result.type === 'create2' && operation.operations[at]?.op === 'create2'
+            ? { type: 'create', path: result.path }
+            : result
+        return { error, results: response?.map(withoutStat).map((result) => this.#result(result)) }
       }
       case 'multiRead': {
         const { error, response } = await client.request(

@@ -108,6 +108,9 @@ describe('ZooKeeper gateway request handling', () => {
     const created = await client.expect('create2', { path: '/s', data: undefined, acl: open, flags: 2 })
     assert.equal(created.path, '/s0000000002')
     assert.equal(created.stat.czxid, created.stat.mzxid)
+    const request = { path: '/in-a-multi', data: undefined, acl: open, flags: 0 }
+    const [result] = await client.expect('multi', [{ type: 'create2', request }])
+    assert.ok(result?.type === 'create2' && result.stat.czxid > created.stat.czxid)
   })
 
   test('sends a watch event before any reply that reflects the change', async ({ port }) => {
