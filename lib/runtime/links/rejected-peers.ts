@@ -21,7 +21,8 @@ const reportedMax = 1_000
 const texts: Partial<Record<LinkRejection, (reason: string) => string>> = {
   secret: () => 'the secrets differ. If the peer is meant to be a member, configure it with the same secret',
   version: (reason) => reason,
-  twin: (reason) => `${reason}. Stop the duplicate process, and restart it with an empty store and a unique name`,
+  twin: (reason) =>
+    `${reason}. Stop the duplicate process, move its data directory aside, and restart it with an empty store and a unique name`,
   certificate: (reason) => `${reason}. Give each member a certificate for its own name`,
   protocol: (reason) => `${reason}. The peer does not appear to be a member`,
   size: (reason) => `${reason}, so it was not sent. This is a bug in embedded-coord: please report it`,

@@ -263,7 +263,11 @@ describe('following the advice of', () => {
   test('COORD_NOT_RESTORED for a store with data', async (machines) => {
     const restoreFrom = await machines.snapshotWith('orders')
     await (await machines.startAlone(0)).close()
-    await rejectsWith('COORD_NOT_RESTORED', machines.startAlone(0, { restoreFrom }), /directories aside.*omit/)
+    await rejectsWith(
+      'COORD_NOT_RESTORED',
+      machines.startAlone(0, { restoreFrom }),
+      /remove the restoreFrom option.*snapshot FILE.*directories aside/,
+    )
     await (await machines.startAlone(0)).close()
     machines.moveAside(0)
     await assertOrders(await machines.startAlone(0, { restoreFrom }))
@@ -276,7 +280,11 @@ describe('following the advice of', () => {
     const { message } = await rejectsWith('COORD_NOT_RESTORED', machines.start(0, { restoreFrom }))
     assert.match(message, /stop all members/)
     machines.moveAside(0)
-    await rejectsWith('COORD_NOT_RESTORED', machines.start(0, { restoreFrom }), /stop all members.*omit restoreFrom/)
+    await rejectsWith(
+      'COORD_NOT_RESTORED',
+      machines.start(0, { restoreFrom }),
+      /remove the restoreFrom option.*stop all members/,
+    )
     await closeAll([await machines.start(0), ...others])
     for (const at of [0, 1, 2]) machines.moveAside(at)
     await assertOrders((await machines.startFounders({ restoreFrom }))[0])
@@ -284,7 +292,11 @@ describe('following the advice of', () => {
 
   test('COORD_SNAPSHOT_FAILED and COORD_SNAPSHOT_DAMAGED', async (machines) => {
     const restoreFrom = machines.pathOf('wrong')
-    await rejectsWith('COORD_SNAPSHOT_FAILED', machines.startAlone(0, { restoreFrom }), /no such file/)
+    await rejectsWith(
+      'COORD_SNAPSHOT_FAILED',
+      machines.startAlone(0, { restoreFrom }),
+      /no such file.*remove the restoreFrom option/,
+    )
     writeFileSync(restoreFrom, 'this file is not a snapshot')
     await rejectsWith('COORD_SNAPSHOT_DAMAGED', machines.startAlone(0, { restoreFrom }))
     await assertOrders(await machines.startAlone(0, { restoreFrom: await machines.snapshotWith('orders') }))

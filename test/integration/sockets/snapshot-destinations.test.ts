@@ -83,7 +83,10 @@ describe('the restore script in docs/operations/backups.md', () => {
     const [, program = ''] =
       /To restore a `share` directory.*?```js\n(.*?)```/s.exec(textOf('docs/operations/backups.md')) ?? []
     const node = ['--import', 'tsx', '--input-type=module', '--eval', program, 'restore.mjs']
-    await promisify(execFile)(process.execPath, [...node, folder.at('restored'), folder.at('backup')])
+    const restore = (file: string) =>
+      promisify(execFile)(process.execPath, [...node, folder.at('restored'), folder.at(file)])
+    await assert.rejects(restore('mistyped'), /COORD_SNAPSHOT_FAILED/)
+    await restore('backup')
 
     await using restored = await joinEnsemble({ share: folder.at('restored') })
     assert.ok(await restored.exists('/kept'))

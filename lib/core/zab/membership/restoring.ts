@@ -1,5 +1,6 @@
 /** Bootstrap from a snapshot: a new ensemble starts with the state of an earlier ensemble. */
 
+import { notRestoredRemedy } from '../../../base/ensemble-text.ts'
 import { minEpochAt } from '../../../base/zxid.ts'
 import { configurationText } from '../configuration.ts'
 import { foundedConfigurations, type MembershipState } from '../membership-state.ts'
@@ -34,7 +35,7 @@ export function conflictsWithRestore(zab: Zab, { state, cluster }: MessageOf<'pr
   if (zab.restoration === undefined || state !== 'member' || isRestoredFrom(cluster, zab.restoration)) return false
   if (isFounder(zab) && isWithoutQuorum(zab, cluster)) return false
   zab.cover('founding.notRestored')
-  const reason = `the ensemble ${cluster} is already running and was not restored from this snapshot. To restore the snapshot, stop all members and empty their stores; to join the ensemble, omit restoreFrom`
+  const reason = `the ensemble ${cluster} is already running and was not restored from this snapshot. ${notRestoredRemedy}`
   zab.outputs.push({ type: 'refused', code: 'COORD_NOT_RESTORED', reason })
   return true
 }
