@@ -1,7 +1,7 @@
 /** Finds the other machines behind a host name, such as the replicas of a service. */
 import { connect, isIP } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { resolveHost } from './host-lookup.ts'
+import { ownAddresses } from './interfaces.ts'
 
 const answerMsMax = 2000
 
@@ -13,7 +13,7 @@ const answerMsMax = 2000
 export async function otherMachinesAt(host: string, port: number): Promise<string[]> {
   if (isIP(host.replace(/^\[|\]$/g, '')) !== 0) return []
   const found = (await resolveHost(host)).filter(({ address }) => !address.startsWith('127.'))
-  const own = new Set(Object.values(networkInterfaces()).flatMap((some = []) => some.map(({ address }) => address)))
+  const own = new Set(ownAddresses('list IP addresses in peers').map(({ address }) => address))
   const families = found.filter(({ address }) => own.has(address) && address !== '::1').map(({ family }) => family)
   const others = found.filter(({ address, family }) => !own.has(address) && families.includes(family))
   const addresses = [...new Set(others.map(({ address }) => address))]

@@ -4,8 +4,9 @@
  */
 import { usageHint } from '../../base/budget-error.ts'
 import { bytesText } from '../../base/byte-text.ts'
-import { unlimited } from '../../core/zab/budgets.ts'
+import { diskShareOf, rejectedAt, unlimited } from '../../core/zab/budgets.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
+import type { DiskUsage } from '../../ports/metrics.ts'
 import type { Storage, StorageChange, StorageSpace } from '../../ports/storage.ts'
 import type { MemberOptions } from '../member-options.ts'
 
@@ -173,6 +174,11 @@ export class DiskBudget {
 
   #freeBeside(checkpointBytes: number): number {
     return this.freeBytes - Math.max(0, checkpointBytes - this.#stagedBytes)
+  }
+
+  usageOf(usedBytes: number): DiskUsage | undefined {
+    if (this.bytes >= unlimited) return undefined
+    return { usedBytes, budgetBytes: this.bytes, ...rejectedAt(diskShareOf({ disk: usedBytes }, { disk: this.bytes })) }
   }
 
   /** Warns if space is low, and then keeps measuring, because another program may free space while nobody writes. */

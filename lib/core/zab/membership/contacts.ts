@@ -31,7 +31,8 @@ export function contactsOf(zab: Zab): ReadonlySet<string> {
   for (const { notification } of zab.ensembleLinks())
     if (notification?.leader !== undefined) addresses.add(notification.leader.address)
   addresses.delete(zab.self.address)
-  addresses.delete('')
+  // A member without a transport has an address such as `local:8468c68e`, which cannot be dialed.
+  for (const address of addresses) if (address === '' || /^local:[\da-f]{8}$/.test(address)) addresses.delete(address)
   return addresses
 }
 
