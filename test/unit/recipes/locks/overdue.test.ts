@@ -4,8 +4,8 @@ import type { Coord, Lock } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { leaderFirst } from '../../../support/coords.ts'
 
-async function start(permits: number) {
-  const ensemble = await createTestEnsemble({ size: 3, seed: 1, durable: true, networkDelayMs: 1, syncMs: 2 })
+async function start(permits: number, networkDelayMs = 1) {
+  const ensemble = await createTestEnsemble({ size: 3, seed: 1, durable: true, networkDelayMs, syncMs: 2 })
   const [leader, stopping, other] = leaderFirst<Coord>(ensemble.coords)
   let orders = 0
   const take = (coord: Coord): Promise<Lock[]> =>
@@ -84,24 +84,25 @@ describe('leases that are requested beside locks @slow', () => {
 })
 
 describe('the waiters of a contended semaphore @slow', () => {
-  for (const [holdMs, tasksMin] of [
-    [10, 440],
-    [500, 300],
+  for (const [permits, callers, holdMs, delayMs, runMs, tasksMin] of [
+    [64, 30, 10, 1, 200, 440],
+    [64, 30, 500, 1, 2650, 300],
+    [32, 12, 10, 40, 5000, 350],
   ] as const)
-    it(`keep most permits busy with leases of ${holdMs} ms`, async () => {
-      await using stage = await start(64)
+    it(`keep most permits busy with leases of ${holdMs} ms and links of ${delayMs} ms`, async () => {
+      await using stage = await start(permits, delayMs)
       const { ensemble } = stage
       let [finished, isOver] = [0, false]
       const work = async (coord: Coord): Promise<void> => {
         while (!isOver) {
-          const lease = await coord.semaphore('/api', 64).acquire()
+          const lease = await coord.semaphore('/api', permits).acquire()
           await ensemble.sleep(holdMs)
           await lease.release()
           finished += 1
         }
       }
-      const workers = ensemble.coords.flatMap((coord) => Array.from({ length: 30 }, () => work(coord)))
-      await ensemble.advance(5 * (holdMs + 30))
+      const workers = ensemble.coords.flatMap((coord) => Array.from({ length: callers }, () => work(coord)))
+      await ensemble.advance(runMs)
       const count = finished
       isOver = true
       await ensemble.until(Promise.all(workers))
