@@ -24,14 +24,14 @@ export function asListener<A extends readonly unknown[]>(
 }
 
 /**
- * Whether an error only says that the code was stopped: a lock was lost, or a signal was aborted without a reason, as in
- * an application's shutdown. An abort with another reason, such as a timeout, counts only if `wasStopped` is set.
+ * Whether an error only says that the code was stopped: a lock was lost, or a signal was aborted, as in an application's
+ * shutdown. An abort by a timeout counts only if `wasStopped` is set.
  */
 function isStop(error: unknown, wasStopped: boolean): boolean {
   const { code, cause } = Object(error) as { readonly code?: unknown; readonly cause?: unknown }
   if (code !== 'ABORT_ERR') return code === 'COORD_LOCK_LOST'
   const reason = Object(cause) as { readonly name?: unknown; readonly code?: unknown }
-  return wasStopped || reason.name === 'AbortError' || reason.code === 'COORD_LOCK_LOST'
+  return wasStopped || (reason.name !== 'TimeoutError' && reason.code !== 'COORD_TIMEOUT')
 }
 
 /**

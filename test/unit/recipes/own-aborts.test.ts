@@ -18,8 +18,9 @@ const bareAbortError = (): Error => Object.assign(new Error('aborted'), { code: 
 
 const works: readonly (readonly [title: string, warns: boolean, work: Work])[] = [
   ['its own timeout', true, () => untilAborted(AbortSignal.abort(new DOMException('too late', 'TimeoutError')))],
-  ['an abort with its own error', true, () => untilAborted(AbortSignal.abort(new Error('too slow')))],
-  ['an abort without a cause', true, () => Promise.reject(bareAbortError())],
+  ['a shutdown with an error', false, () => untilAborted(AbortSignal.abort(new Error('shutting down')))],
+  ['a shutdown with a text', false, () => untilAborted(AbortSignal.abort('SIGTERM'))],
+  ['an abort without a cause', false, () => Promise.reject(bareAbortError())],
   ['a plain abort()', false, () => untilAborted(AbortSignal.abort())],
   ['the end of its term', false, ({ signal }) => untilAborted(signal).catch(() => Promise.reject(bareAbortError()))],
 ]
