@@ -130,24 +130,35 @@ export function pick<T extends object>(options: T, names: readonly string[]): T 
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T
 }
 
+export const timingNames = ['pingIntervalMs', 'syncLimitMs'] as const
+
+/** The durations that are also read from getters, because an instance of a class can have unrelated ones. */
+const durationNames = [
+  'connectTimeoutMs',
+  'crashDelayMs',
+  'joinTimeoutMs',
+  'replaceAfterMs',
+  'requestTimeoutMs',
+  'sessionTimeoutMs',
+  'stallAllowanceMs',
+  'timing',
+]
+
 /** Applies `roundMs` to the options whose names end in `Ms`, and to those in `timing`. */
 export function roundDurations<T>(options: T): T {
   if (!isObject(options)) return options
-  const changes = fieldNamesOf(options).flatMap((name) => {
+  const changes = [...new Set([...Object.keys(options), ...durationNames])].flatMap((name) => {
     if (name !== 'timing' && !name.endsWith('Ms')) return []
     const value = options[name]
-    const rounded = name === 'timing' ? roundDurations(value) : roundMs(value)
+    // A plain copy of `timing` can be sent to a thread.
+    const timing = name === 'timing' && isObject(value) && !isPlain(value) ? pick(value, timingNames) : value
+    const rounded = name === 'timing' ? roundDurations(timing) : roundMs(value)
     return Object.is(rounded, value) ? [] : [[name, rounded] as const]
   })
   if (changes.length === 0) return options
   const copy = { ...options, ...Object.fromEntries(changes) }
   return isPlain(options) ? copy : Object.setPrototypeOf(copy, forwarding(options))
 }
-
-const fieldNamesOf = (value: object): readonly string[] =>
-  isPlain(value)
-    ? Object.getOwnPropertyNames(value)
-    : [...Object.getOwnPropertyNames(value), ...fieldNamesOf(Object.getPrototypeOf(value))]
 
 export function requireMs(name: string, value: unknown, min = 1): void {
   if (value === undefined) return

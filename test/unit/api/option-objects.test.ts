@@ -197,3 +197,24 @@ describe('an argument', () => {
     assert.deepEqual([options.name, options.joinTimeoutMs, options.timing], ['a', 2, { syncLimitMs: 3 }])
   })
 })
+
+describe('an instance of a class as the options of a member', () => {
+  it('has no unrelated getter called', () => {
+    class Config {
+      joinTimeoutMs = 1.5
+      get smtpTimeoutMs(): number {
+        throw new Error('SMTP_TIMEOUT_MS is not set')
+      }
+    }
+    assert.equal(roundDurations(new Config()).joinTimeoutMs, 2)
+  })
+
+  it('yields a timing that can be sent to a thread', () => {
+    class Timing {
+      syncLimitMs = 4000
+      pingIntervalMs = 1000 / 3
+    }
+    const { timing } = roundDurations({ timing: new Timing() })
+    assert.deepEqual(timing, { syncLimitMs: 4000, pingIntervalMs: 334 })
+  })
+})
