@@ -105,6 +105,21 @@ describe('the retry of a protected job', () => {
     assert.deepEqual(tried, [0, 0, 0, 0])
   })
 
+  test('is not offered to the other workers first if the job has an ACL of its own @slow', async (ensemble, coords) => {
+    const queues = coords.map((coord) => coord.jobs('mails'))
+    const retriedAt: number[] = []
+    await ensemble.until(coords[0].addAuth('digest', 'service:password'))
+    await work(ensemble, queues, (_, run) => {
+      run.retryInMs = 100
+      if (retriedAt.push(ensemble.now) <= 3) throw new Error('busy')
+    })
+    const job = await ensemble.until(coords[0].jobs('mails').submit(1, { id: 'x', delayMs: 1000 }))
+    await ensemble.until(coords[0].setAcl('/jobs/mails/items/x', CREATOR_ALL_ACL))
+    await ensemble.until(job.result())
+    // The first retry may still try workers whose ids come first.
+    assert.ok(Number(retriedAt.at(-1)) - Number(retriedAt[1]) < 500, retriedAt.join())
+  })
+
   test('is not kept by a worker that may not read it, with the fallback master @slow', async (ensemble, [a, b]) => {
     const jobs = jobsWith(a, { level: 3 })
     const { tried, attempt } = failing(1)
