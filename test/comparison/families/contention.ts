@@ -1,4 +1,4 @@
-/** Three processes compete for locks and semaphores. Nothing fails. */
+/** Three processes compete for locks, semaphores and jobs. */
 import type { Client, Lock } from '../../../lib/index.ts'
 import { deploy, makeLeader } from '../disruptions.ts'
 import { resultOf, type Scenario } from '../scenario.ts'
@@ -48,8 +48,45 @@ const polling: Scenario = {
   },
 }
 
+const besideCrash: Scenario = {
+  name: 'a lease beside a lock while another process crashes',
+  async run(api, { seed }) {
+    await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true, networkDelayMs: 1, syncMs: 5 })
+    const [crashing, healthy, leader] = ensemble.coords
+    await makeLeader(ensemble, leader)
+    const take = (client: Client, order: string) => Promise.all([client.lock(`/${order}`), lease(client, '/api', 10)])
+    for (const held of await ensemble.until(take(healthy, 'first'))) await ensemble.until(held.release())
+    take(crashing, 'a').catch(() => {})
+    await ensemble.advance(3)
+    ensemble.crash(crashing)
+    await ensemble.advance(100)
+    const began = ensemble.now
+    await ensemble.until(take(healthy, 'b'))
+    return { costs: { 'waited for the crashed process': ensemble.now - began > 1000 } }
+  },
+}
+
+/** The worker that gets the first job of a quiet queue has lost its database. */
+const besideBrokenWorker: Scenario = {
+  name: 'a retry beside a broken worker',
+  async run(api, { seed }) {
+    await using ensemble = await api.createTestEnsemble({ size: 3, seed, valueEncoding: 'json' })
+    let broken: Client | undefined
+    for (const coord of ensemble.coords) {
+      const send = (): void => {
+        broken ??= coord
+        if (broken === coord) throw new Error('no database')
+      }
+      const worker = await ensemble.until(coord.jobs('mails').work(send, { attempts: 3 }))
+      worker.on('failed', () => {})
+    }
+    const job = await ensemble.until(ensemble.coords[0].jobs('mails').submit(1))
+    return { costs: { 'dead letter': !(await ensemble.until(resultOf(() => job.result()))).startsWith('ok') } }
+  },
+}
+
 export function* scenarios(): Iterable<Scenario> {
-  yield polling
+  yield* [polling, besideCrash, besideBrokenWorker]
   for (const mode of ['embedded', 'remote'] as const)
     for (const [title, request] of Object.entries(requests))
       yield {
