@@ -73,7 +73,10 @@ describe('a shortage of disk space @slow', () => {
     await resize(MiB)
     await ensemble.until(assert.rejects(coord.create('/c'), /the disk space of member/))
     const usages = ensemble.coords.map(({ measurements }) => measurements.read())
-    assert.deepEqual(usages.map(({ disk }) => disk?.rejects).sort(), ['growth', 'growth', undefined])
+    assert.deepEqual(
+      usages.flatMap(({ disk }) => disk?.rejects ?? []),
+      ['growth', 'growth'],
+    )
     assert.ok(usages.every(({ disk, memory }) => (disk?.usedBytes ?? 0) > 600_000 && memory?.rejects === undefined))
     await resize(100 * MiB)
     await ensemble.until(coord.create('/c'))

@@ -14,7 +14,7 @@ const { lookup } = dns
 Object.assign(dns, {
   lookup: (name: string, ...rest: never[]) =>
     name === 'orders'
-      ? setImmediate(rest.at(-1) as never, null, addresses)
+      ? setImmediate(() => Reflect.apply(rest.at(-1) as never, undefined, [null, addresses]))
       : Reflect.apply(lookup, dns, [name, ...rest]),
 })
 

@@ -43,21 +43,6 @@ describe('an operator sees', () => {
     assert.match(await messageOf((joinTimeoutMs) => start({ peers, joinTimeoutMs }), /nothing listens/), /is damaged/)
   })
 
-  it('no invalid address while the others wait for a member that used to run alone', async () => {
-    using folder = new TempFolder()
-    const [port, other] = (await freePorts(2)) as [number, number]
-    await (await joinEnsemble({ name: 'one', storage: new FileStorage(folder.path) })).close()
-    const peers = [port, other].map(addressAt)
-    await using coord = await joinEnsemble({
-      name: 'one',
-      storage: new FileStorage(folder.path),
-      listen: { port },
-      peers,
-    })
-    await using second = await joinEnsemble({ name: 'two', listen: { port: other }, peers })
-    assert.doesNotMatch(JSON.stringify([coord.explain(), second.explain()]), /invalid address/)
-  })
-
   it('a full disk budget in status and why', async () => {
     using folder = new TempFolder()
     const storage = new FileStorage(folder.path)

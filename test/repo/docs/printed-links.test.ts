@@ -15,6 +15,7 @@ const answers: Readonly<Record<string, readonly RegExp[]>> = {
   'docs/guides/single-executables.md': [/`thread`.*`joinEnsemble` rejects/],
   'docs/guides/worker-thread.md': [/external package/, /bundle `.*\/worker\.js`/],
   'docs/operations/backups.md': [/new FileStorage\(.*\/store.*restoreFrom/, /^#+ Restore replicas$/m],
+  'docs/operations/upgrading.md': [/^#+ Rolling back$/m, /snapshot .* --store /],
 }
 
 /** The links to the manual in a source file, without those in comment lines. */
