@@ -48,6 +48,13 @@ const validName = /^(?=.{1,253}$)[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z
  * on first use. The pod's service account needs a Role that allows `get`, `create` and `update` on `leases` in the API
  * group `coordination.k8s.io`.
  *
+ * If the API server keeps throttling the adapter, the effect is that of an outage of the lease store. Give the service
+ * account a FlowSchema with a higher priority. On Node.js 22, a `ca.crt` with only an intermediate CA needs version
+ * 22.9 or later.
+ *
+ * The optional second argument of `kubernetesLease` overrides the in-cluster defaults: `server` is the API server's
+ * `https:` URL, and `account` is a directory with the files `token`, `ca.crt` and `namespace`.
+ *
  * @throws `TypeError` if an argument is invalid, or if the process does not run in a pod.
  * @throws `Error` if the service account is not mounted.
  * @example

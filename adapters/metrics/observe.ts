@@ -13,6 +13,17 @@ export interface ObservedCoord {
  * Registers the metrics of a coord's member with a prom-client registry or an OpenTelemetry meter. The application is
  * responsible for exporting them. Repeated calls have no effect, and the member's samples disappear when the coord is
  * closed.
+ *
+ * OpenTelemetry's SDK keeps exporting a series after its member, peer or queue is gone. The gauges of lag, backlog and
+ * load then drop to 0. Those of the version, leader, voters, data, memory, timestamps and failed jobs keep their last
+ * value, because a 0 would trigger false alerts.
+ *
+ * If a process keeps running after its member has closed, expect these two effects:
+ *
+ * - The member's `clock_seconds` is still exported, even with delta temporality.
+ * - If the member had no leader when it closed, its `has_leader` stays 0. The alert `CoordNoLeader` then fires until
+ *   the process exits, or joins again under the same name.
+ *
  * @throws `TypeError` if `coord` was not returned by `joinEnsemble`, or if `target` is neither a registry nor a meter.
  */
 export function observe(coord: ObservedCoord, target: PrometheusRegistry | OpenTelemetryMeter): void {

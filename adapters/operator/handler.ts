@@ -50,6 +50,9 @@ const pageOptions = namesOf<OperatorPageOptions>({ authorize: true, values: true
 
 /**
  * Creates a request handler that serves the dashboard from the application's own HTTP server.
+ *
+ * A member uses at most 64 MiB of memory for the HTTP responses of the operator dashboard.
+ *
  * @throws `TypeError` if `coord` is not the result of `joinEnsemble`, or if an option is invalid.
  */
 export function operatorPage<V, R extends IncomingMessage = IncomingMessage>(

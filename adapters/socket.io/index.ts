@@ -36,6 +36,12 @@ export interface SocketIoAdapterOptions extends RecipeAcl {
   /**
    * The maximum size of the messages that wait to be published, for example while the ensemble has no quorum. Beyond
    * it, the oldest messages are dropped and the other servers report a gap.
+   *
+   * A message larger than `bufferBytes` is accepted, but is dropped if another message arrives before it is published.
+   *
+   * While a server's unpublished replies exceed half of `bufferBytes`, requests to it fail with `COORD_THROTTLED` or
+   * time out.
+   *
    * @defaultValue 67108864 (64 MiB)
    */
   readonly bufferBytes?: number | undefined
@@ -71,6 +77,15 @@ const optionNames = namesOf<SocketIoAdapterOptions>({
 /**
  * Creates the value for Socket.IO's `adapter` option. The adapter supports rooms, acknowledgements, `fetchSockets`,
  * `serverSideEmit`, binary payloads and connection state recovery across all servers that use the same `path`.
+ *
+ * Recovery and gaps have these rare cases:
+ *
+ * - As with the built-in adapter, recovery uses the rooms that the socket had when it disconnected.
+ * - A client cannot recover once a middleware has rejected its reconnection.
+ * - A client cannot recover if its last event was volatile and had a string as its last argument. Socket.IO's client
+ *   mistakes that string for its position in the history.
+ * - A server reports a gap if clients connect before `init()` resolves, or if another program publishes to the
+ *   adapter's `path`.
  *
  * @param client - A coord or a client, with any value encoding.
  * @throws `TypeError` if `client` is neither, or if an option is unknown or has the wrong type.

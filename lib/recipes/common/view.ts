@@ -33,6 +33,14 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   /**
    * Whether the view may be out of date, because the client has no quorum or the view cannot read or keep up with its
    * nodes.
+   *
+   * A write resolves once the client's views show it. If a view takes more than 2 s (or `requestTimeoutMs`, if
+   * shorter), the write resolves anyway, and the view becomes `stale`.
+   *
+   * While a write waits for a view, a read that you started later may resolve first. Writes always resolve in order.
+   *
+   * If an ACL change revokes the client's read permission, a view prints a warning and is `stale` until the permission
+   * is restored. It can take 30 s per 500 nodes to notice this.
    */
   get stale(): boolean {
     return this.context.state !== 'connected' || this.source.isBehind

@@ -48,6 +48,10 @@ export class QueueItem<V> extends Lock {
   /**
    * The number of earlier deliveries that failed, because the consumer died, lost its session or released the item.
    * Unlike `attempt`, it omits the deliveries that were interrupted by closing the client.
+   *
+   * A shutdown can raise `failures`. `close()` needs a write to record that an item was only interrupted. If it cannot
+   * make that write, the delivery counts as a failure. That happens without a quorum, without write permission on the
+   * item, with `timeoutMs: 0`, or if the `take` has not resolved yet.
    */
   readonly failures: number
   readonly #context: RecipeContext

@@ -28,6 +28,14 @@ export interface Services {
   /**
    * Registers an instance until the returned registration is closed. Resolves once the instance is
    * committed. Views in other processes list it moments later.
+   *
+   * A recipe recreates the node of a waiter or a registration if you delete it.
+   *
+   * If your code calls `create` with `mode: 'ephemeral'` while `coord.state` is `lost`, this process's instances can
+   * briefly disappear from the list. Wait for `connected` before you create such nodes.
+   *
+   * A registration rereads your `meta` object at each `update`, `drain` and `resume`, so these calls also publish any
+   * changes that you have made to it.
    */
   register(name: string, description: ServiceDescription | ServiceUrl, options?: WaitOptions): Promise<Registration>
   /** Opens a live view of a service's instances, which provides client-side load balancing. */

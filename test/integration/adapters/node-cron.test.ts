@@ -99,7 +99,7 @@ function nextTimes(expression: string, after: string, timeZone = 'UTC'): readonl
   }
 }
 
-// The titles match rows of docs/guides/from-redis.md.
+// The titles match rows of docs/guides/from-redis.md, or the doc comment of `Client.schedule`.
 describe("node-cron's syntax and behaviour, compared with coord.schedule", () => {
   const newYear = '2026-01-01T00:00Z'
 

@@ -146,7 +146,10 @@ describe('an interrupted call keeps its promises', () => {
     )
 
   it('@sample except as the manual says', () => {
-    for (const [page, sentence] of Object.values(exceptions))
-      assert.ok(readFileSync(`docs/guides/${page}.md`, 'utf8').includes(sentence), `${page}.md lacks: ${sentence}`)
+    for (const [place, sentence] of Object.values(exceptions)) {
+      const file = place.endsWith('.ts') ? place : `docs/guides/${place}.md`
+      const unwrapped = readFileSync(file, 'utf8').replaceAll(/\n +\* /g, ' ')
+      assert.ok(unwrapped.includes(sentence), `${file} lacks: ${sentence}`)
+    }
   })
 })

@@ -27,6 +27,9 @@ export interface Step {
   /**
    * The backoff in milliseconds if this execution fails. Set it before throwing. `Infinity` makes this attempt the
    * step's last. Unlike `run.retryInMs`, it never affects another step.
+   *
+   * Inside a step, set `step.retryInMs` to choose the backoff. `run.retryInMs` applies to all steps of the run, so it
+   * could delay a parallel step too.
    */
   retryInMs?: number | undefined
   /**

@@ -1,17 +1,17 @@
-/** The exceptions to the invariants of interrupted calls. Each quotes the guide that states it. */
+/** The exceptions to the invariants of interrupted calls. Each quotes the guide or source file that states it. */
 export const exceptions = {
-  lateSecond: ['timeouts', 'A timeout can be up to a second late'],
+  lateSecond: ['lib/coord/client.ts', 'A timeout can be up to a second late'],
   releaseWaits: [
     'timeouts',
     'In an outage, it can take `requestTimeoutMs`, which also delays `withLock` and `runOnce`',
   ],
-  emptySession: ['timeouts', 'An aborted `openSession` can leave an empty session until it expires.'],
+  emptySession: ['lib/coord/client.ts', 'An aborted `openSession` can leave an empty session until it expires.'],
   handoverOverruns: ['queues', 'a `take` can exceed its timeout by up to `requestTimeoutMs`'],
   handoverUnknown: [
     'queues',
     'The value may have been delivered or lost if a call rejects with `COORD_CONNECTION_LOSS` or `COORD_CLOSED`, if you abort a `put`, or if you abort a `take` during an outage.',
   ],
-  closeFailsItem: ['queues', 'with `timeoutMs: 0`, or if the `take` has not resolved yet'],
+  closeFailsItem: ['lib/recipes/queues/queue-item.ts', 'with `timeoutMs: 0`, or if the `take` has not resolved yet'],
   itemReturns: [
     'queues',
     'An item returns to the queue if its consumer calls `release()`, closes, crashes or loses its session.',
