@@ -8,31 +8,24 @@ const textOf = (page) => readFileSync(join(generated, page), 'utf8')
 /** Returns the list items of a page that begin with a link. */
 const listedIn = (text) => [...text.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => ({ text, link }))
 
-/** The sidebar sections, each with the folder from which it takes the pages that docs/README.md does not list. */
-const sections = [['Recipes'], ['Guides', 'guides'], ['Operations', 'operations'], ['Reference', 'reference']]
-
-/** The manual's sidebar, which has the same order and titles as the lists in docs/README.md. */
+/**
+ * The manual's sidebar, which has the same groups, order and titles as the lists in docs/README.md. Only the first group
+ * starts expanded, and a last group collects the pages that the index does not list.
+ */
 export function manualSidebar() {
   const index = textOf('index.md')
-  const unlistedIn = (folder) =>
-    readdirSync(join(generated, folder))
-      .map((name) => `/${folder}/${name}`)
-      .filter((link) => link.endsWith('.md') && !index.includes(`](${link})`))
-      .map((link) => ({ text: /^# (.+)$/m.exec(textOf(link))[1], link }))
-  return [
-    {
-      text: 'Introduction',
-      items: [
-        { text: 'Getting started', link: '/getting-started' },
-        { text: 'Concepts', link: '/concepts' },
-      ],
-    },
-    ...sections.map(([text, folder]) => ({
-      text,
-      collapsed: false,
-      items: [...listedIn(index.split(`\n## ${text}\n`)[1].split('\n## ')[0]), ...(folder ? unlistedIn(folder) : [])],
-    })),
-  ]
+  const groups = index
+    .split('\n## ')
+    .slice(1)
+    .map((section) => ({ text: section.split('\n')[0], items: listedIn(section) }))
+    .filter(({ text }) => text !== 'Common questions')
+  const unlisted = ['guides', 'operations', 'reference']
+    .flatMap((folder) => readdirSync(join(generated, folder)).map((name) => `/${folder}/${name}`))
+    .filter((link) => link.endsWith('.md') && !index.includes(`](${link})`))
+    .map((link) => ({ text: /^# (.+)$/m.exec(textOf(link))[1], link }))
+  return [...groups, { text: 'Other pages', items: unlisted }]
+    .filter(({ items }) => items.length > 0)
+    .map((group, position) => ({ ...group, collapsed: position > 0 }))
 }
 
 /** The API reference's sidebar, with one item per entry point. */

@@ -95,7 +95,7 @@ describe('the manual’s programs for other products', () => {
   })
 
   it('send warnings to pino instead of standard error', async () => {
-    const program = await project.start(`${snippetOf('docs/operations/troubleshooting.md', 'Warnings')}\n${importJoin}
+    const program = await project.start(`${snippetOf('docs/reference/warnings.md', '# Warnings')}\n${importJoin}
       const coord = await joinEnsemble({ valueEncoding: 'json' })
       const mails = coord.jobs('mails')
       await mails.work(() => Promise.reject(new Error('no such mailbox')), { attempts: 1 })

@@ -139,6 +139,6 @@ describe('setWarningHandler()', () => {
 
   it('has every code in the manual', () => {
     const codesIn = (file: string) => [...new Set(textOf(file).match(/COORD_WARN_\w+/g))].sort()
-    assert.deepEqual(codesIn('docs/operations/troubleshooting.md'), codesIn('lib/system/warnings.ts'))
+    assert.deepEqual(codesIn('docs/reference/warnings.md'), codesIn('lib/system/warnings.ts'))
   })
 })
