@@ -41,7 +41,8 @@ describe('the first installation command', () => {
 
 describe('CHANGELOG.md', () => {
   it('has one section for the version in package.json and for each release, newest first', () => {
-    const headings = [...readFileSync('CHANGELOG.md', 'utf8').matchAll(/^## (.*)$/gm)].map(([, heading]) => heading)
+    const text = ['CHANGELOG.md', 'docs/changelog-earlier.md'].map((file) => readFileSync(file, 'utf8')).join('')
+    const headings = [...text.matchAll(/^## (.*)$/gm)].map(([, heading]) => heading)
     assert.deepEqual(headings, [...new Set([...releases, version])].reverse())
   })
 })
