@@ -34,7 +34,7 @@ describe('release notes', () => {
 describe('the first installation command', () => {
   for (const page of ['README.md', 'docs/getting-started.md'])
     it(`of ${page} names the tarball that npm pack writes`, () => {
-      const [, source] = /^npm install (.*)$/m.exec(readFileSync(page, 'utf8')) ?? []
+      const [, source] = /^npm install (?!&&)(.*)$/m.exec(readFileSync(page, 'utf8')) ?? []
       assert.equal(source, `/path/to/embedded-coord/embedded-coord-${version}.tgz`)
     })
 })

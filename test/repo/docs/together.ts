@@ -39,7 +39,7 @@ export async function withFreePorts(code: string, processes: number): Promise<To
 }
 
 /**
- * Runs the README's singleton job in several processes of an ensemble, as `node mailer.mjs NAME PORT`. Checks that all
+ * Runs the README's singleton job in several processes of an ensemble, as `node PROGRAM NAME PORT`. Checks that all
  * processes join, exactly one is sending emails, and another takes over when the sender is killed. A process identifies
  * itself by its name or pid. A shared member keeps its data below the processes' working directory.
  */
