@@ -120,6 +120,24 @@ describe('the retry of a protected job', () => {
     assert.ok(Number(retriedAt.at(-1)) - Number(retriedAt[1]) < 500, retriedAt.join())
   })
 
+  for (const isShared of [true, false])
+    test(`${isShared ? 'moves if all workers share' : 'stays if each worker has its own'} identity in the recipe's acl @slow`, async (ensemble, coords) => {
+      for (const [index, coord] of coords.entries())
+        await ensemble.until(coord.addAuth('digest', `tenant-${isShared ? 0 : index}:password`))
+      for (const folder of isShared ? [] : ['items', 'workers', 'inbox'])
+        await ensemble.until(coords[0].create(`/jobs/mails/${folder}`, undefined, { parents: true }))
+      const queues = coords.map((coord) => coord.jobs('mails', { acl: CREATOR_ALL_ACL }))
+      const [workers, times]: [number[], number[]] = [[], []]
+      await work(ensemble, queues, (worker, run) => {
+        run.retryInMs = 100
+        workers.push(worker)
+        if (times.push(ensemble.now) <= 2) throw new Error('busy')
+      })
+      await runOne(ensemble, queues[0] as Jobs<unknown>)
+      assert.equal(new Set(workers).size, isShared ? 3 : 1)
+      assert.ok(Number(times[2]) - Number(times[1]) < 500, times.join())
+    })
+
   test('is not kept by a worker that may not read it, with the fallback master @slow', async (ensemble, [a, b]) => {
     const jobs = jobsWith(a, { level: 3 })
     const { tried, attempt } = failing(1)
