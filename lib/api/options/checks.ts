@@ -132,22 +132,16 @@ export function pick<T extends object>(options: T, names: readonly string[]): T 
 
 export const timingNames = ['pingIntervalMs', 'syncLimitMs'] as const
 
-/** The durations that are also read from getters, because an instance of a class can have unrelated ones. */
-const durationNames = [
-  'connectTimeoutMs',
-  'crashDelayMs',
-  'joinTimeoutMs',
-  'replaceAfterMs',
-  'requestTimeoutMs',
-  'sessionTimeoutMs',
-  'stallAllowanceMs',
-  'timing',
-]
+const sessionDurations = ['requestTimeoutMs', 'sessionTimeoutMs']
+const memberDurations = ['crashDelayMs', 'joinTimeoutMs', 'replaceAfterMs', 'stallAllowanceMs', 'timing']
 
-/** Applies `roundMs` to the options whose names end in `Ms`, and to those in `timing`. */
-export function roundDurations<T>(options: T): T {
+/**
+ * Applies `roundMs` to the options whose names end in `Ms`, and to those in `timing`. It calls only the getters of the
+ * session's durations and of `known`, because an instance of a class can have unrelated ones.
+ */
+export function roundDurations<T>(options: T, known: readonly string[] = memberDurations): T {
   if (!isObject(options)) return options
-  const changes = [...new Set([...Object.keys(options), ...durationNames])].flatMap((name) => {
+  const changes = [...new Set([...Object.keys(options), ...sessionDurations, ...known])].flatMap((name) => {
     if (name !== 'timing' && !name.endsWith('Ms')) return []
     const value = options[name]
     // A plain copy of `timing` can be sent to a thread.

@@ -202,8 +202,8 @@ describe('an instance of a class as the options of a member', () => {
   it('has no unrelated getter called', () => {
     class Config {
       joinTimeoutMs = 1.5
-      get smtpTimeoutMs(): number {
-        throw new Error('SMTP_TIMEOUT_MS is not set')
+      get connectTimeoutMs(): number {
+        throw new Error('DB_TIMEOUT_MS is not set')
       }
     }
     assert.equal(roundDurations(new Config()).joinTimeoutMs, 2)
