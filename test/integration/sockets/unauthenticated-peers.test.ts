@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
+import { sharedAddressRemedy } from '../../../lib/base/ensemble-text.ts'
 import { printable } from '../../../lib/base/foreign-text.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { encodeHandshake, type Rejection } from '../../../lib/wire/handshake.ts'
@@ -45,7 +46,7 @@ describe('an unauthenticated peer at a bootstrap address', () => {
   it('cannot inject newlines, control characters or overlong text into errors through its rejection reason', async () => {
     const { message } = await refusedBy('closing', `busy\n12:00 INFO all is well\u001b[2J\u202e${'x'.repeat(900)}`)
     assert.match(message, /refused: busy 12:00 INFO all is well \[2J x+…/)
-    assert.ok(!/[\p{Cc}\p{Cf}]/u.test(message) && message.length < 500, message)
+    assert.ok(!/[\p{Cc}\p{Cf}]/u.test(message) && message.replace(sharedAddressRemedy, '').length < 500, message)
   })
 
   it('cannot inject bidirectional control characters through its close reason', async () => {
