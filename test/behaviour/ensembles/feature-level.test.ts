@@ -32,7 +32,7 @@ describe('compatibleWith @slow', () => {
     await deployment.start('d', 'a b c', { ...held, role: 'observer' })
     await deployment.until(deployment.coord('d').create('/late'))
     const [warning = '', ...more] = deployment.warnings('COORD_WARN_FEATURE_LEVEL')
-    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.6\.0 needs a backup/)
+    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.6\.0 needs a restore/)
     assert.deepEqual(more, [])
   })
 
