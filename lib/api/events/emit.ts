@@ -23,15 +23,23 @@ export function asListener<A extends readonly unknown[]>(
   return (...args) => callListener(bound, ...args)
 }
 
+/** By emitter: the error with which its function was first aborted. */
+const firstAborts = new WeakMap<object, Error>()
+
 /**
  * Whether an error only says that the code was stopped: a lock was lost, or a signal was aborted, as in an application's
- * shutdown. An abort by a timeout counts only if `wasStopped` is set.
+ * shutdown. Unless `wasStopped` is set, a timeout does not count. Neither does a second error as the reason, because a
+ * shutdown aborts only once.
  */
-function isStop(error: unknown, wasStopped: boolean): boolean {
+function isStop(emitter: object, error: unknown, wasStopped: boolean): boolean {
   const { code, cause } = Object(error) as { readonly code?: unknown; readonly cause?: unknown }
   if (code !== 'ABORT_ERR') return code === 'COORD_LOCK_LOST'
-  const reason = Object(cause) as { readonly name?: unknown; readonly code?: unknown }
-  return wasStopped || (reason.name !== 'TimeoutError' && reason.code !== 'COORD_TIMEOUT')
+  const reason = Object(cause) as Error & { readonly code?: unknown }
+  if (wasStopped || reason.message === undefined || reason.name === 'AbortError' || reason.code === 'COORD_LOCK_LOST')
+    return true
+  if (reason.name === 'TimeoutError' || reason.code === 'COORD_TIMEOUT') return false
+  if (!firstAborts.has(emitter)) firstAborts.set(emitter, reason)
+  return firstAborts.get(emitter) === reason
 }
 
 /**
@@ -43,7 +51,7 @@ export function emitFailure(emitter: EventEmitter, description: string, error: u
     emitSafely(emitter, 'failed', error)
     return
   }
-  if (isStop(error, wasStopped)) return
+  if (isStop(emitter, error, wasStopped)) return
   warnOf('COORD_WARN_UNHANDLED_FAILURE', `${description} failed, and no 'failed' event listener is registered`, error)
 }
 

@@ -16,9 +16,12 @@ const recipes: Readonly<Record<string, (coord: Coord, work: Work) => unknown>> =
 const untilAborted = (signal: AbortSignal): Promise<unknown> => once(new EventEmitter(), 'never', { signal })
 const bareAbortError = (): Error => Object.assign(new Error('aborted'), { code: 'ABORT_ERR' })
 
+const shutdown = AbortSignal.abort(new Error('shutting down'))
+
 const works: readonly (readonly [title: string, warns: boolean, work: Work])[] = [
   ['its own timeout', true, () => untilAborted(AbortSignal.abort(new DOMException('too late', 'TimeoutError')))],
-  ['a shutdown with an error', false, () => untilAborted(AbortSignal.abort(new Error('shutting down')))],
+  ['a new error in each run', true, () => untilAborted(AbortSignal.abort(new Error('too slow')))],
+  ['a shutdown with an error', false, () => untilAborted(shutdown)],
   ['a shutdown with a text', false, () => untilAborted(AbortSignal.abort('SIGTERM'))],
   ['an abort without a cause', false, () => Promise.reject(bareAbortError())],
   ['a plain abort()', false, () => untilAborted(AbortSignal.abort())],
