@@ -187,6 +187,7 @@ steps_of() {
       ;;
     benchmarks)
       needs zookeeper default-jdk-headless libcurator-recipes-java etcd-server redis-server postgresql procps g++
+      simulated npm run bench -- calls
       real_time npm run bench -- --smoke
       real_time npm run bench -- growth --short
       real_time node benchmarks/width/run.mjs reconnect
