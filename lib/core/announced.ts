@@ -5,7 +5,6 @@
  */
 import type { Input } from './input.ts'
 import type { LoggedConfiguration } from './zab/configuration.ts'
-import { offeredFeatureLevel } from './zab/features.ts'
 import type { Epochs, MembershipState } from './zab/membership-state.ts'
 import type { ReplicaHealth } from './zab/message.ts'
 import { isServing, type Phase, phaseOf, type Role, termOf } from './zab/roles.ts'
@@ -23,8 +22,8 @@ interface AnnouncedState {
   readonly epochs: Epochs
   readonly health: ReplicaHealth
   readonly configuration: LoggedConfiguration | undefined
-  /** The highest feature level that the member allows the ensemble to activate (features.ts). */
-  readonly offered: number
+  /** Together with the configuration, this determines the feature level that the member offers (features.ts). */
+  readonly sharedLevel: number | undefined
 }
 
 export class Announced {
@@ -44,7 +43,7 @@ export class Announced {
       last.epochs !== epochs ||
       last.health !== health ||
       last.configuration !== configurations.latest ||
-      last.offered !== offeredFeatureLevel(zab)
+      last.sharedLevel !== zab.options.sharedFeatureLevel?.()
     )
   }
 
@@ -53,7 +52,7 @@ export class Announced {
     const { role, membershipState, epochs, reportedHealth: health, configurations } = zab
     const current = { role, phase: phaseOf(role), term: termOf(role), membershipState, epochs, health }
     this.#last = isServing(role)
-      ? { ...current, configuration: configurations.latest, offered: offeredFeatureLevel(zab) }
+      ? { ...current, configuration: configurations.latest, sharedLevel: zab.options.sharedFeatureLevel?.() }
       : undefined
   }
 }

@@ -5,7 +5,8 @@
 import type { StateSize } from '../zab/budgets.ts'
 import type { ReplicatedState } from './apply.ts'
 
-export function estimateSize({ tree, deciders }: ReplicatedState): StateSize {
+export function estimateSize(state: ReplicatedState): StateSize {
+  const { tree, deciders } = state
   const { nodeCount, packedCount, indexedCount, extrasCount, pathBytes, dataBytes, parents } = tree
   const { keyCount } = deciders.limit
   const { jobs, steps } = deciders.jobs.indexSize
@@ -14,10 +15,14 @@ export function estimateSize({ tree, deciders }: ReplicatedState): StateSize {
   const heap = Math.ceil(500 * (objects + keyCount) + indexes)
   // `memory` has a flat allowance per object instead. Raising it would reject data that fits a user's `memoryBudget`.
   const nesting = 200 * (parents.withData + steps) + 40 * parents.firstChildren
-  const bytes = pathBytes + dataBytes
   return {
     heap: heap + nesting,
-    memory: heap + 64 * packedCount + 200 * objects + bytes,
-    disk: bytes + 48 * (nodeCount + keyCount),
+    memory: heap + 64 * packedCount + 200 * objects + pathBytes + dataBytes,
+    disk: estimateDiskBytes(state),
   }
+}
+
+/** Estimates the size of a checkpoint. */
+export function estimateDiskBytes({ tree, deciders }: ReplicatedState): number {
+  return tree.pathBytes + tree.dataBytes + 48 * (tree.nodeCount + deciders.limit.keyCount)
 }
