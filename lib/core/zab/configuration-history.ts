@@ -43,35 +43,32 @@ export function configurationAfter(before: Configuration | undefined, request: C
 /** The configurations in the log, oldest first. Only the latest configuration can still be in joint consensus. */
 export class ConfigurationHistory {
   #logged: readonly LoggedConfiguration[] = []
-  /** The active part of `#logged`, cached because every step reads it. */
-  #active: readonly Configuration[] = []
+  latest: LoggedConfiguration | undefined
+  /** The configuration change that is in the log but still in joint consensus, if any. */
+  pending: LoggedConfiguration | undefined
+  /**
+   * The configurations in which a quorum is currently required. There is normally one, two during joint consensus, and
+   * none until this member has learned the first configuration.
+   */
+  active: readonly Configuration[] = []
   #members: ReadonlyMap<MemberId, MemberRecord> = new Map()
 
   constructor(logged: readonly LoggedConfiguration[]) {
     this.#become(logged)
   }
 
+  /** Replaces the history, and derives the other fields from it. */
   #become(logged: readonly LoggedConfiguration[]): void {
     this.#logged = logged
-    this.#active = activeOf(logged)
-    this.#members = new Map(this.#active.flatMap(membersOf).map((member) => [member.id, member]))
+    this.latest = logged.at(-1)
+    this.pending = this.latest?.settledAt === undefined ? this.latest : undefined
+    this.active = activeOf(logged)
+    this.#members = new Map(this.active.flatMap(membersOf).map((member) => [member.id, member]))
   }
 
   /** Whether no configuration is known, as on a member that has joined but not yet synchronized. */
   get isEmpty(): boolean {
     return this.#logged.length === 0
-  }
-
-  get latest(): LoggedConfiguration | undefined {
-    return this.#logged.at(-1)
-  }
-
-  /**
-   * The configurations in which a quorum is currently required. There is normally one, two during joint consensus, and
-   * none until this member has learned the first configuration.
-   */
-  get active(): readonly Configuration[] {
-    return this.#active
   }
 
   /** Returns the configuration created by the entry at `zxid`, unless it has been pruned. */
@@ -84,12 +81,6 @@ export class ConfigurationHistory {
     const { latest } = this
     const logged = latest === undefined || latest.zxid <= zxid ? latest : this.at(zxid).at(-1)
     return logged?.configuration.features ?? 0
-  }
-
-  /** The configuration change that is in the log but still in joint consensus, if any. */
-  get pending(): LoggedConfiguration | undefined {
-    const last = this.#logged.at(-1)
-    return last?.settledAt === undefined ? last : undefined
   }
 
   isVoter(id: MemberId): boolean {

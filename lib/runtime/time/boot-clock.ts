@@ -46,16 +46,12 @@ export class BootClock {
    */
   #leadMin = Number.NEGATIVE_INFINITY
   #leadMax = Number.POSITIVE_INFINITY
-  #suspendedMs = 0
+  /** An upper bound on the total suspended time that `now` has detected since this clock was created. */
+  suspendedMs = 0
 
   constructor(sources: TimeSources) {
     this.#sources = sources
     this.now()
-  }
-
-  /** An upper bound on the total suspended time that `now` has detected since this clock was created. */
-  get suspendedMs(): number {
-    return this.#suspendedMs
   }
 
   /** Returns monotonic milliseconds, including suspended time. */
@@ -68,7 +64,7 @@ export class BootClock {
       this.#wallLead = wallLead
       this.#readUptime()
     }
-    return now + this.#suspendedMs
+    return now + this.suspendedMs
   }
 
   #readUptime(): void {
@@ -85,7 +81,7 @@ export class BootClock {
     // Reset the bounds if the offset between the clocks has jumped. A suspension increases the offset. It can also
     // decrease, for example if a container switches to a different source for its uptime.
     const isAnother = isSuspension || leadMax < this.#leadMin
-    if (isSuspension) this.#suspendedMs += leadMax - this.#leadMin
+    if (isSuspension) this.suspendedMs += leadMax - this.#leadMin
     this.#leadMin = isAnother ? leadMin : Math.max(leadMin, this.#leadMin)
     this.#leadMax = isAnother ? leadMax : Math.min(leadMax, this.#leadMax)
   }
