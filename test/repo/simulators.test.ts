@@ -18,7 +18,7 @@ describe('npm run sim', () => {
     }
   })
 
-  it('lists the simulators, also after an unknown name @slow', () => {
+  it('lists the simulators for --help and for an unknown name @slow', () => {
     const [help, unknown] = [sim('--help'), sim('wrold')]
     assert.deepEqual([help.status, unknown.status], [0, 2])
     for (const { checks } of Object.values(simulators))

@@ -22,7 +22,7 @@ const works: readonly (readonly [title: string, warns: boolean, work: Work])[] =
   ['its own timeout', true, () => untilAborted(AbortSignal.abort(new DOMException('too late', 'TimeoutError')))],
   ['a new error in each run', true, () => untilAborted(AbortSignal.abort(new Error('too slow')))],
   ['a shutdown with an error', false, () => untilAborted(shutdown)],
-  ['a shutdown with a text', false, () => untilAborted(AbortSignal.abort('SIGTERM'))],
+  ['a shutdown whose reason is a string', false, () => untilAborted(AbortSignal.abort('SIGTERM'))],
   ['an abort without a cause', false, () => Promise.reject(bareAbortError())],
   ['a plain abort()', false, () => untilAborted(AbortSignal.abort())],
   ['the end of its term', false, ({ signal }) => untilAborted(signal).catch(() => Promise.reject(bareAbortError()))],
