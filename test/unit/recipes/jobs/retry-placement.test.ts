@@ -138,6 +138,26 @@ describe('the retry of a protected job', () => {
       assert.ok(Number(times[2]) - Number(times[1]) < 500, times.join())
     })
 
+  const unlisted = [{ scheme: 'world', id: 'anyone', permissions: 'cdw' }] as const
+  for (const [setting, folders] of Object.entries({
+    "the tenant's submission creates the folder of the jobs": { workers: undefined, inbox: undefined },
+    'tenants may not list the jobs': { workers: undefined, inbox: undefined, items: unlisted },
+  }))
+    test(`is not delayed if ${setting} @slow`, async (ensemble, coords) => {
+      for (const [index, coord] of coords.entries()) await ensemble.until(coord.addAuth('digest', `tenant-${index}:pw`))
+      await ensemble.until(coords[0].create('/jobs/mails', undefined, { parents: true }))
+      for (const [folder, acl] of Object.entries(folders))
+        await ensemble.until(coords[0].create(`/jobs/mails/${folder}`, undefined, { acl }))
+      const queues = coords.map((coord) => coord.jobs('mails', { acl: CREATOR_ALL_ACL }))
+      const times: number[] = []
+      await work(ensemble, queues, (_, run) => {
+        run.retryInMs = 100
+        if (times.push(ensemble.now) <= 2) throw new Error('busy')
+      })
+      await runOne(ensemble, queues[0] as Jobs<unknown>)
+      assert.ok(Number(times[2]) - Number(times[1]) < 500, times.join())
+    })
+
   test('is not kept by a worker that may not read it, with the fallback master @slow', async (ensemble, [a, b]) => {
     const jobs = jobsWith(a, { level: 3 })
     const { tried, attempt } = failing(1)
