@@ -140,13 +140,17 @@ const memberDurations = ['crashDelayMs', 'joinTimeoutMs', 'replaceAfterMs', 'sta
  * session's durations and of `known`, because an instance of a class can have unrelated ones.
  */
 export function roundDurations<T>(options: T, known: readonly string[] = memberDurations): T {
+  return roundNamed(options, [...sessionDurations, ...known])
+}
+
+function roundNamed<T>(options: T, inherited: readonly string[]): T {
   if (!isObject(options)) return options
-  const changes = [...new Set([...Object.keys(options), ...sessionDurations, ...known])].flatMap((name) => {
+  const changes = [...new Set([...Object.keys(options), ...inherited])].flatMap((name) => {
     if (name !== 'timing' && !name.endsWith('Ms')) return []
     const value = options[name]
     // A plain copy of `timing` can be sent to a thread.
     const timing = name === 'timing' && isObject(value) && !isPlain(value) ? pick(value, timingNames) : value
-    const rounded = name === 'timing' ? roundDurations(timing) : roundMs(value)
+    const rounded = name === 'timing' ? roundNamed(timing, []) : roundMs(value)
     return Object.is(rounded, value) ? [] : [[name, rounded] as const]
   })
   if (changes.length === 0) return options

@@ -209,6 +209,14 @@ describe('an instance of a class as the options of a member', () => {
     assert.equal(roundDurations(new Config()).joinTimeoutMs, 2)
   })
 
+  it('has only the existing keys of a strict timing object read', () => {
+    const timing = new Proxy(
+      { syncLimitMs: 4000 },
+      { get: (target, name) => Reflect.get(target, name) ?? assert.fail(`there is no setting ${String(name)}`) },
+    )
+    assert.equal(roundDurations({ timing }).timing.syncLimitMs, 4000)
+  })
+
   it('yields a timing that can be sent to a thread', () => {
     class Timing {
       syncLimitMs = 4000
