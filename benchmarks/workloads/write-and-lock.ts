@@ -1,13 +1,13 @@
 /**
- * Benchmarks a write and an uncontended lock when the three voters are far apart. Each client is beside one voter, and
- * reaches it without a delay.
+ * Benchmarks a write and an uncontended lock on three voters, with and without a delay between them. Each client is
+ * beside one voter, and reaches it without a delay.
  */
 import type { Load, Sample } from '../contenders/contender.ts'
 import { hasCurator, startCurator } from '../contenders/curator.ts'
 import { EmbeddedEnsemble, embeddedFileName } from '../contenders/embedded.ts'
 import { EtcdServers, startEtcdLoad } from '../contenders/etcd.ts'
 import { ZooKeeperServers } from '../contenders/zookeeper.ts'
-import { Relays, type Route } from '../relays.ts'
+import { direct, Relays, type Route } from '../relays.ts'
 import { hasPeer, type Row, type Settings, type Workload } from '../workload.ts'
 import { inTurn } from './in-turn.ts'
 
@@ -16,8 +16,7 @@ export const roundTripMs = 20
 const load: Load = { operation: 'write', bytes: 1024, keys: 1, outstanding: 1 }
 const path = '/lock'
 
-const roles = ['follower', 'leader'] as const
-type Role = (typeof roles)[number]
+type Role = 'follower' | 'leader'
 
 /** Each function repeats its operation for `seconds`, one at a time. */
 interface Caller {
@@ -94,19 +93,20 @@ function withoutFailures(sample: Sample): Sample {
   return sample
 }
 
-async function measure(settings: Settings): Promise<readonly Row[]> {
-  const relays = new Relays(roundTripMs)
+/** Measures the operations beside each role, with the traffic between the voters on `route`. */
+async function measure(settings: Settings, route: Route, roles: readonly Role[]): Promise<readonly Row[]> {
   const stops: (() => Promise<void>)[] = []
   try {
-    const systems = [await startEmbedded(relays.route, stops)]
-    if (hasPeer(settings, 'zookeeper') && hasCurator()) systems.push(await startZooKeeper(relays.route, stops))
-    if (hasPeer(settings, 'etcd')) systems.push(await startEtcd(relays.route, stops))
+    const systems = [await startEmbedded(route, stops)]
+    if (hasPeer(settings, 'zookeeper') && hasCurator()) systems.push(await startZooKeeper(route, stops))
+    if (hasPeer(settings, 'etcd')) systems.push(await startEtcd(route, stops))
     const rows: Row[][] = []
     for (const role of roles) {
       const callers = await Promise.all(systems.map(async (system) => ({ ...system, ...(await system.beside(role)) })))
       for (const operation of ['write', 'lock'] as const) {
-        // The systems mostly wait for the network, so they can warm up together.
-        await Promise.all(callers.map((caller) => caller[operation](settings.warmUpSeconds)))
+        // Systems that mostly wait for the network can warm up together.
+        if (route === direct) for (const caller of callers) await caller[operation](settings.warmUpSeconds)
+        else await Promise.all(callers.map((caller) => caller[operation](settings.warmUpSeconds)))
         const performers = callers.map((caller) => ({
           name: caller.name,
           pids: [],
@@ -118,11 +118,31 @@ async function measure(settings: Settings): Promise<readonly Row[]> {
     return rows.flat()
   } finally {
     for (const stop of stops.reverse()) await stop()
+  }
+}
+
+async function measureDelayed(settings: Settings, delayMs: number): Promise<readonly Row[]> {
+  const relays = new Relays(delayMs)
+  try {
+    const figures = { 'p50 ms': [await relays.measureRoundTrip()] }
+    const rows = await measure(settings, relays.route, ['follower', 'leader'])
+    return [{ setting: 'round trip', contender: 'relays', figures }, ...rows]
+  } finally {
     relays.close()
   }
 }
 
+export const durableLock: Workload = {
+  what: 'A durable write, and acquiring and releasing an uncontended lock, beside a follower of three voters.',
+  run: (settings) => measure(settings, direct, ['follower']),
+}
+
+export const shortDelay: Workload = {
+  what: 'A durable write, and acquiring and releasing a lock, with the shortest delay that the relays can add between three voters.',
+  run: (settings) => measureDelayed(settings, 0),
+}
+
 export const networkDelay: Workload = {
   what: `A durable write, and acquiring and releasing a lock, with a round trip of ${roundTripMs} ms between three voters.`,
-  run: measure,
+  run: (settings) => measureDelayed(settings, roundTripMs),
 }
