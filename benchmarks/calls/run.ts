@@ -3,10 +3,10 @@
  * functions than record.json allows. Costs that are added in small steps are within the noise of any timing, but a count
  * shows them.
  */
-import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { buildPackage, root } from '../build.ts'
 import { type Calls, countCalls, operationNames } from './count.ts'
 
 interface Recorded {
@@ -19,7 +19,6 @@ type CallRecord = Readonly<Record<string, Recorded>>
 
 const riseMax = 0.03
 const listedFunctions = 20
-const root = resolve(import.meta.dirname, '../..')
 const recordFile = resolve(import.meta.dirname, 'record.json')
 
 const options = { record: { type: 'string' }, against: { type: 'string' } } as const
@@ -31,7 +30,7 @@ export async function runCalls(args: readonly string[]): Promise<boolean> {
   if (unknown !== undefined) throw new Error(`unknown operation ${unknown}; expected ${operationNames.join(', ')}`)
   const reason = values.record?.trim()
   if (reason === '') throw new Error('--record needs the reason for the new counts')
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: root, stdio: 'inherit' })
+  buildPackage()
   const counted = await countCalls(root, names)
   if (values.against !== undefined)
     for (const [name, before] of await countCalls(resolve(values.against), names))

@@ -6,10 +6,9 @@
  * Both builds run side by side and are loaded in ABBA order, so drift on the machine affects them equally. CPU time is
  * read in nanoseconds, because many virtual machines have no instruction counters and /proc clock ticks are too coarse.
  */
-import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { installed, lastRelease } from '../../test/released/build.ts'
+import { buildPackage, root } from '../build.ts'
 import type { Durability, Load } from '../contenders/contender.ts'
 import { EmbeddedEnsemble } from '../contenders/embedded.ts'
 import { keys } from '../fleets.ts'
@@ -74,8 +73,7 @@ export async function runRelease(args: readonly string[]): Promise<boolean> {
   const [starts, windows, seconds, warmUp] = [values.starts, values.windows, values.seconds, values['warm-up']].map(
     Number,
   ) as [number, number, number, number]
-  const root = fileURLToPath(new URL('../..', import.meta.url))
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: root, stdio: 'inherit' })
+  buildPackage()
   const builds = [root, installed(values.release)] as const
   const pairs = new Map<string, Pair[][]>()
   const record = (name: string, found: Pair[]): void => void pairs.set(name, [...(pairs.get(name) ?? []), found])
