@@ -105,6 +105,15 @@ describe('the CLI with a custom transport', () => {
     await until('both are members', () => coord.member.members.length === 2)
   })
 
+  test('asks a member whose address only resembles that of a member without a network', async (world) => {
+    const { coord, cli, network } = await start(world)
+    const transport = network.transport('local:orders')
+    warningsOf(await world.join({ name: 'b', peers: async () => ['a'], secret, transport }))
+    await until('both are members', () => coord.member.members.length === 2)
+    const { members } = JSON.parse((await cli(['status', '--json'])).out)
+    assert.equal(members.find(({ name }: { name: string }) => name === 'b').answered, true)
+  })
+
   it('needs addresses, refuses certificate flags, and closes the transport after any command', async () => {
     let closes = 0
     const transport = { ...wrappedTransport(new MemoryNetwork().transport()), close: async () => void closes++ }
