@@ -148,14 +148,19 @@ function roundNamed<T>(options: T, inherited: readonly string[]): T {
   const changes = [...new Set([...Object.keys(options), ...inherited])].flatMap((name) => {
     if (name !== 'timing' && !name.endsWith('Ms')) return []
     const value = options[name]
-    // A plain copy of `timing` can be sent to a thread.
-    const timing = name === 'timing' && isObject(value) && !isPlain(value) ? pick(value, timingNames) : value
-    const rounded = name === 'timing' ? roundNamed(timing, []) : roundMs(value)
+    const rounded = name === 'timing' ? roundTiming(value) : roundMs(value)
     return Object.is(rounded, value) ? [] : [[name, rounded] as const]
   })
   if (changes.length === 0) return options
   const copy = { ...options, ...Object.fromEntries(changes) }
   return isPlain(options) ? copy : Object.setPrototypeOf(copy, forwarding(options))
+}
+
+/** Returns `timing` itself if nothing needs rounding, and otherwise a plain copy, which can be sent to a thread. */
+function roundTiming(timing: unknown): unknown {
+  const plain = isObject(timing) && !isPlain(timing) ? pick(timing, timingNames) : timing
+  const rounded = roundNamed(plain, [])
+  return rounded === plain ? timing : rounded
 }
 
 export function requireMs(name: string, value: unknown, min = 1): void {

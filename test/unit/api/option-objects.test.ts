@@ -217,6 +217,17 @@ describe('an instance of a class as the options of a member', () => {
     assert.equal(roundDurations({ timing }).timing.syncLimitMs, 4000)
   })
 
+  it('keeps an option that is not enumerable, if only its timing is an instance', () => {
+    class Timing {
+      syncLimitMs = 4000
+    }
+    const options = Object.defineProperty({ timing: new Timing(), secret: '' }, 'secret', {
+      value: 's',
+      enumerable: false,
+    })
+    assert.equal(roundDurations(options).secret, 's')
+  })
+
   it('yields a timing that can be sent to a thread', () => {
     class Timing {
       syncLimitMs = 4000
