@@ -31,12 +31,9 @@ export function contactsOf(zab: Zab): ReadonlySet<string> {
   for (const { notification } of zab.ensembleLinks())
     if (notification?.leader !== undefined) addresses.add(notification.leader.address)
   addresses.delete(zab.self.address)
-  for (const address of addresses) if (address === '' || isPlaceholder(address)) addresses.delete(address)
+  addresses.delete('')
   return addresses
 }
-
-/** Whether this is the address of a member without a transport, such as `local:8468c68e`. It cannot be dialed. */
-export const isPlaceholder = (address: string): boolean => /^local:[\da-f]{8}$/.test(address)
 
 /** Returns the addresses of the members that this member does not need to connect to. */
 export function needlessAddresses(zab: Zab): ReadonlySet<string> {

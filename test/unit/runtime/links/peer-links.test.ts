@@ -122,6 +122,17 @@ function withSend(transport: Transport, tell: (frame: Uint8Array) => void): Tran
 }
 
 describe('PeerLinks', () => {
+  test('does not call the placeholder of a member without a transport an invalid address', async (around) => {
+    const dial = (address: string) => Promise.reject(new TypeError(`invalid address: ${address}`))
+    const { links } = await around.begin('a', (transport) => instead(transport, { dial }))
+    links.want(['local:8468c68e', 'local:b'])
+    await around.scheduler.advance(200)
+    assert.deepEqual(links.failures(), [
+      'local:8468c68e: the member ran without a network, and its new address is not known yet',
+      'invalid address: local:b',
+    ])
+  })
+
   test('does not send a message that the peer would reject for its size, and warns @slow', async (around) => {
     const [a, b] = await around.beginLinked()
     const record = { kind: 'node', path: '/a', packed: '', longData: new Uint8Array(2 ** 20), acl: undefined } as const
