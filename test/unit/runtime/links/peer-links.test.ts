@@ -128,7 +128,7 @@ describe('PeerLinks', () => {
     links.want(['local:8468c68e', 'local:b'])
     await around.scheduler.advance(200)
     assert.deepEqual(links.failures(), [
-      'local:8468c68e: the member ran without a network, and its new address is not known yet',
+      'local:8468c68e: a former address, from when the member ran without a network',
       'invalid address: local:b',
     ])
   })
