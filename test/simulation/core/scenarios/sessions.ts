@@ -5,7 +5,18 @@ import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { digestOfState, stateFrom } from '../../../unit/core/tree/state.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, isolate, openAt, performAt, restart, restartAll, serving, submitAt, writeAt } from '../stage.ts'
+import {
+  durable,
+  isolate,
+  openAt,
+  performAt,
+  restart,
+  restartAll,
+  serving,
+  submitAt,
+  votersOf,
+  writeAt,
+} from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
@@ -139,6 +150,28 @@ export const sessions: readonly Scenario[] = [
         world.runFor(500)
       }
       settle(world)
+    },
+  },
+  {
+    origin: 'a rule of this library',
+    title: 'a leader verifies its disk for a heartbeat that arrives while it becomes the sole voter',
+    mutants: ['O5'],
+    play() {
+      const [world, leader, holder] = serving(durable(3), { diskMs: 60 })
+      openAt(world, holder, 8000)
+      performAt(world, holder, { type: 'create', path: '/e', data, mode: 'ephemeral' })
+      const isJoint = (): boolean => leader.peer?.zab.configurations.pending !== undefined
+      const proofs = (): number => world.marks.get('heartbeat.provesDisk') ?? 0
+      leader.ask({ kind: 'change', add: [], remove: [], seats: 1 })
+      assert.ok(world.runFor(3000, isJoint))
+      // Joint consensus can end in the step that confirms a heartbeat, so the disk is verified before that.
+      const [held, before] = [world.sessions, proofs()]
+      const generations = held.map(({ generation }) => generation)
+      holder.receive({ type: 'heartbeat', id: 1000, sessions: held.map(({ id }) => id), generations })
+      assert.ok(world.runFor(3000, () => proofs() > before || !isJoint()))
+      assert.ok(isJoint(), 'the disk is verified during joint consensus')
+      settle(world)
+      assert.deepEqual(votersOf(leader), [leader.id])
     },
   },
   {
