@@ -25,18 +25,18 @@ const ofKey =
   }
 
 /** These results may share a buffer with each other. */
-const localReads: Readonly<Record<string, Read>> = {
+const plainReads: Readonly<Record<string, Read>> = {
   getData: ofNode((client) => client.getData('/node')),
   'a batched getData': ofNode((client) => Promise.all([client.sync(), client.getData('/node')]).then(([, it]) => it)),
   multiRead: ofNode((client) => client.multiRead([{ type: 'getData', path: '/node' }]).then(([first]) => first)),
   'a local keyValue.get': ofKey('session'),
+  'a linearizable getData': ofNode((client) => client.getData('/node', { consistency: 'linearizable' })),
+  'keyValue.get': ofKey('linearizable'),
 }
 
 const otherResults: Readonly<Record<string, Read>> = {
-  'a linearizable getData': ofNode((client) => client.getData('/node', { consistency: 'linearizable' })),
   watch: ofNode(async (client) => (await client.watch('/node', { includeData: true }).next()).value),
   cache: ofNode(async (client) => ({ data: (await client.cache('/node')).value })),
-  'keyValue.get': ofKey('linearizable'),
   queue: async (client, value) => {
     await client.queue('/queue').put(value)
     return (await client.queue<Bytes>('/queue').take()).value
@@ -94,7 +94,7 @@ describe('the buffer of a result @slow', () => {
     )
   })
 
-  for (const [name, read] of Object.entries(localReads)) {
+  for (const [name, read] of Object.entries(plainReads)) {
     it(`can be overwritten after ${name}, while writes are being replicated`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: 5 })
       const [leader] = leaderFirst(ensemble.coords)
