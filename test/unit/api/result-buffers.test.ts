@@ -94,6 +94,26 @@ describe('the buffer of a result @slow', () => {
     )
   })
 
+  // Such values have been copied only once. A few short ones at the end of a reply would come from the results' pool.
+  it('is shared with no other reply after a long multiRead', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const lengths = [1001, 0, 64, 65, 4096, 300, 4097, 2048, 1001, 3000, 1001, 4000, 4000]
+    for (const [index, length] of lengths.entries()) await ensemble.until(coord.create(`/${index}`, bytesOf(length)))
+    const reads = lengths.map((_, index) => ({ type: 'getData', path: `/${index}` }) as const)
+    const readAll = async () => (await coord.multiRead(reads)).map((result) => Object(result).data as Bytes)
+    const overwritten = readAll().then((values) => {
+      assert.deepEqual(values, lengths.map(bytesOf))
+      for (const value of values) new Uint8Array(value.buffer).fill(63)
+    })
+    const [other] = await ensemble.until(Promise.all([readAll(), overwritten]))
+    assert.deepEqual(other, lengths.map(bytesOf))
+    const lone = async () => (await ensemble.until(coord.getData('/3'))).data?.buffer
+    const [before, values, after] = [await lone(), await ensemble.until(readAll()), await lone()]
+    assert.deepEqual(values, lengths.map(bytesOf))
+    assert.ok(values.every(({ buffer }) => buffer !== before && buffer !== after))
+  })
+
   for (const [name, read] of Object.entries(plainReads)) {
     it(`can be overwritten after ${name}, while writes are being replicated`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: 5 })
