@@ -1,6 +1,6 @@
 /** The application may overwrite or detach the whole buffer of any bytes that it receives. */
 import assert from 'node:assert/strict'
-import type { Client, ValueEncoding } from '../../../lib/index.ts'
+import { type Client, joinEnsemble, type ValueEncoding } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../support/coords.ts'
 
@@ -94,11 +94,11 @@ describe('the buffer of a result @slow', () => {
     )
   })
 
-  // Such values have been copied only once. A few short ones at the end of a reply would come from the results' pool.
+  // Such values have been copied only once. Those that do not fill a block would come from the results' pool.
   it('is shared with no other reply after a long multiRead', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const [coord] = ensemble.coords
-    const lengths = [1001, 0, 64, 65, 4096, 300, 4097, 2048, 1001, 3000, 1001, 4000, 4000]
+    const lengths = [1001, 0, 64, 65, 4096, 300, 4097, 2048, 1001, 3000, 1001, 3168, 4096, 4096]
     for (const [index, length] of lengths.entries()) await ensemble.until(coord.create(`/${index}`, bytesOf(length)))
     const reads = lengths.map((_, index) => ({ type: 'getData', path: `/${index}` }) as const)
     const readAll = async () => (await coord.multiRead(reads)).map((result) => Object(result).data as Bytes)
@@ -112,6 +112,51 @@ describe('the buffer of a result @slow', () => {
     const [before, values, after] = [await lone(), await ensemble.until(readAll()), await lone()]
     assert.deepEqual(values, lengths.map(bytesOf))
     assert.ok(values.every(({ buffer }) => buffer !== before && buffer !== after))
+  })
+
+  it('can be transferred if a value of a batch of reads fills it', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    for (const length of [2048, 3000, 4096]) {
+      const queue = coord.queue<Bytes>(`/queue-${length}`)
+      const five = <T>(call: () => Promise<T>) => ensemble.until(Promise.all(Array.from({ length: 5 }, call)))
+      await five(() => queue.put(bytesOf(length)))
+      await ensemble.until(coord.create(`/${length}`, bytesOf(length)))
+      const values = (await five(() => queue.take())).map(({ value }) => value)
+      for (const count of [1, 3, 5]) {
+        const reads = Array.from({ length: count }, () => ({ type: 'getData', path: `/${length}` }) as const)
+        for (const result of await ensemble.until(coord.multiRead(reads))) values.push(Object(result).data)
+      }
+      for (const value of values.filter(({ buffer }) => buffer.byteLength === length)) {
+        assert.deepEqual(structuredClone(value, { transfer: [value.buffer as ArrayBuffer] }), bytesOf(length))
+        assert.equal(value.length, 0)
+      }
+    }
+  })
+
+  it('can be transferred after a long multiRead from a member in a thread', async () => {
+    await using coord = await joinEnsemble({ thread: true })
+    await coord.create('/node', bytesOf(600))
+    const results = await coord.multiRead(
+      Array.from({ length: 40 }, () => ({ type: 'getData', path: '/node' }) as const),
+    )
+    const values = results.map((result) => Object(result).data as Bytes)
+    const transfer = [...new Set(values.map(({ buffer }) => buffer as ArrayBuffer))]
+    assert.deepEqual(structuredClone(values, { transfer }), Array(40).fill(bytesOf(600)))
+    assert.ok(values.every(({ length }) => length === 0))
+    assert.deepEqual((await coord.getData('/node')).data, bytesOf(600))
+  })
+
+  it('is not mostly empty if a multiRead has one long value and many short ones', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    await ensemble.until(Promise.all([coord.create('/profile', bytesOf(200)), coord.create('/flag', bytesOf(1))]))
+    const reads = ['/profile', ...Array(40).fill('/flag')].map((path) => ({ type: 'getData', path }) as const)
+    const kept = new Set<ArrayBuffer>()
+    for (let round = 0; round < 200; round += 1)
+      kept.add(Object((await ensemble.until(coord.multiRead(reads)))[0]).data.buffer)
+    const keptBytes = [...kept].reduce((sum, { byteLength }) => sum + byteLength, 0)
+    assert.ok(keptBytes < 2 * 200 * 200, `${keptBytes} bytes are kept`)
   })
 
   for (const [name, read] of Object.entries(plainReads)) {
