@@ -1,6 +1,7 @@
 /** The application may overwrite or detach the whole buffer of any bytes that it receives. */
 import assert from 'node:assert/strict'
 import { type Client, joinEnsemble, type ValueEncoding } from '../../../lib/index.ts'
+import { createTestEnsemble as createEmbedded } from '../../../lib/testing/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../support/coords.ts'
 
@@ -94,9 +95,10 @@ describe('the buffer of a result @slow', () => {
     )
   })
 
-  // Such values have been copied only once. Those that do not fill a block would come from the results' pool.
-  it('is shared with no other reply after a long multiRead', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
+  // Such values have been copied only once. Those that do not fill a block would come from the results' pool, as do the
+  // values that arrive over a connection.
+  it('is shared with no other reply after a long multiRead from an embedded member', async () => {
+    await using ensemble = await createEmbedded({ size: 1 })
     const [coord] = ensemble.coords
     const lengths = [1001, 0, 64, 65, 4096, 300, 4097, 2048, 1001, 3000, 1001, 3168, 4096, 4096]
     for (const [index, length] of lengths.entries()) await ensemble.until(coord.create(`/${index}`, bytesOf(length)))
