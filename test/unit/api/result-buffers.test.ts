@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type Client, joinEnsemble, type ValueEncoding } from '../../../lib/index.ts'
 import { createTestEnsemble as createEmbedded } from '../../../lib/testing/index.ts'
+import { Random } from '../../../lib/testing/random.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../support/coords.ts'
 
@@ -114,6 +115,32 @@ describe('the buffer of a result @slow', () => {
     const [before, values, after] = [await lone(), await ensemble.until(readAll()), await lone()]
     assert.deepEqual(values, lengths.map(bytesOf))
     assert.ok(values.every(({ buffer }) => buffer !== before && buffer !== after))
+  })
+
+  it('can be overwritten after a multiRead of any mix of lengths', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const random = new Random(1, 'lengths')
+    // These lie on both sides of the limits for pooling a value and for filling a block.
+    const lengths = [0, 1, 64, 65, 72, 100, 1000, 1024, 2040, 2048, 2049, 4088, 4095, 4096, 4097, 8192]
+    const nodes = lengths.map((length) => ({ path: `/${length}`, data: new Uint8Array(random.bytes(length)) }))
+    for (const { path, data } of nodes) await ensemble.until(coord.create(path, data.slice()))
+    for (let round = 0; round < 300; round += 1) {
+      const chosen = Array.from({ length: 1 + (round % 24) }, () => random.pick(nodes))
+      const results = await ensemble.until(coord.multiRead(chosen.map(({ path }) => ({ type: 'getData', path }))))
+      const values = results.map((result) => Object(result).data as Bytes)
+      assert.deepEqual(
+        values,
+        chosen.map(({ data }) => data),
+      )
+      const text = `round ${round}`
+      const written = coord.namespace('/', { valueEncoding: 'utf8' }).create(`/round-${round}`, text)
+      for (const { buffer } of values) new Uint8Array(buffer).fill(63)
+      assert.equal(
+        new TextDecoder().decode((await ensemble.until(coord.getData(await ensemble.until(written)))).data),
+        text,
+      )
+    }
   })
 
   it('can be transferred if a value of a batch of reads fills it', async () => {
