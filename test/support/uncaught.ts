@@ -1,4 +1,5 @@
 /** Captures uncaught errors and process warnings so that Mocha does not see them. */
+import { createHook } from 'node:async_hooks'
 import { until } from './until.ts'
 
 /** Calls `run` and collects uncaught errors and unhandled rejections until there are `count` of them. */
@@ -10,10 +11,13 @@ export async function uncaughtDuring(count: number, run: () => Promise<void>): P
   // Without a listener, Node.js raises unhandled rejections as uncaught exceptions.
   process.removeAllListeners('unhandledRejection')
   process.on('uncaughtException', (error) => caught.push(error))
+  // In strict mode, Node.js 22.16 corrupts its async stack if a rejected promise has no async id. A hook assigns one.
+  const hook = createHook({ init: () => {} }).enable()
   try {
     await run()
     await until('the errors are rethrown', () => caught.length >= count)
   } finally {
+    hook.disable()
     process.removeAllListeners('uncaughtException')
     for (const listener of listeners) process.on('uncaughtException', listener)
     for (const listener of rejectionListeners) process.on('unhandledRejection', listener)
