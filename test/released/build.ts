@@ -41,13 +41,14 @@ export const releaseCommits: Readonly<Record<string, string>> = {
   '0.8.0': '6e1022470b8cdbb893bfa56edbf7cb61e561b2b0',
   '0.9.0': 'bb674b58ebfd5a74405e23efb05ef9091e202364',
   '0.10.0': '2a6fed8582dcd99e38e6c8c0fe7ec9fe9257bc0e',
+  '0.11.0': '94e270dd88b52402075aee50e0cfecbdbc388534',
 }
 
 /** The version of every release, oldest first. */
 export const releases: readonly string[] = Object.keys(releaseCommits)
 
 /** The release that a running ensemble upgrades from, member by member. */
-export const lastRelease = '0.10.0'
+export const lastRelease = '0.11.0'
 
 /** Lists `first` and all later releases. */
 export function releasesSince(first: string): readonly string[] {

@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.10.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.10.0.txt')).digest('hex')
-    assert.equal(digest, 'c6b166a13451937f3015f1946ec4fac5d9242e75f01a05f6371167be927a94eb')
+  it('uses a release 0.11.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.11.0.txt')).digest('hex')
+    assert.equal(digest, 'bcf909721e47d3ed991ddb9b326f8144f214cfc15039ea78c13bdbc6cddb7478')
   })
 })
