@@ -91,10 +91,12 @@ export class StepTasks {
 
   /**
    * Whether a backoff ends too soon to be worth a replay. The backoffs that this run has started do not count, so that
-   * failing steps cannot keep the worker's slot forever.
+   * failing steps cannot keep the worker's slot forever. They do count if the job would be lost once this run ends.
    */
   get hasImminentRetry(): boolean {
-    return (this.#inheritedBackoffs.nextAt ?? Number.POSITIVE_INFINITY) <= this.#host.context.clock.now() + imminentMs
+    const host = this.#host
+    const { nextAt } = host.isClosing() && !host.isHandingOver() ? this.#backoffs : this.#inheritedBackoffs
+    return (nextAt ?? Number.POSITIVE_INFINITY) <= host.context.clock.now() + imminentMs
   }
 
   get hasUnreported(): boolean {
