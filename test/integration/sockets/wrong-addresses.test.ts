@@ -25,12 +25,13 @@ async function balancer(route: (connection: number) => number | undefined) {
 }
 
 describe('a process behind a load balancer', () => {
-  it('dials an address again that has led to itself', async () => {
+  it('dials an address again that has led to itself, and then counts it as a peer', async () => {
     const [own, other] = (await freePorts(2)) as [number, number]
     await using founder = await joinEnsemble({ listen: { port: other } })
     using front = await balancer((connection) => (connection < 2 ? own : other))
     await using joined = await joinEnsemble({ listen: { port: own }, peers: async () => [front.address] })
     assert.equal(joined.member.clusterId, founder.member.clusterId)
+    assert.ok(joined.explain().peers.some((line) => line.includes(front.address)))
   })
 
   it('does so after a restart on its store, if its ensemble has moved', async () => {

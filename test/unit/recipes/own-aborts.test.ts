@@ -15,11 +15,12 @@ const recipes: Readonly<Record<string, (coord: Coord, work: Work) => unknown>> =
 
 const untilAborted = (signal: AbortSignal): Promise<unknown> => once(new EventEmitter(), 'never', { signal })
 const bareAbortError = (): Error => Object.assign(new Error('aborted'), { code: 'ABORT_ERR' })
+const timeOut = (): Promise<unknown> => untilAborted(AbortSignal.abort(new DOMException('too late', 'TimeoutError')))
 
 const shutdown = AbortSignal.abort(new Error('shutting down'))
 
 const works: readonly (readonly [title: string, warns: boolean, work: Work])[] = [
-  ['its own timeout', true, () => untilAborted(AbortSignal.abort(new DOMException('too late', 'TimeoutError')))],
+  ['its own timeout', true, timeOut],
   ['a new error in each run', true, () => untilAborted(AbortSignal.abort(new Error('too slow')))],
   ['a shutdown with an error', false, () => untilAborted(shutdown)],
   ['a shutdown whose reason is a string', false, () => untilAborted(AbortSignal.abort('SIGTERM'))],
@@ -48,6 +49,21 @@ describe('a function that rejects with an AbortError @slow', () => {
         assert.ok(starts >= 2)
         assert.equal(codes.has('COORD_WARN_UNHANDLED_FAILURE'), warns)
       })
+
+  it("does not warn if a singleton's cleanup times out after its term has ended", async () => {
+    const codes = new Set<string>()
+    setWarningHandler(({ code }) => codes.add(code))
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    let starts = 0
+    ensemble.coords[0].singleton('feed', ({ signal }) => {
+      starts += 1
+      return untilAborted(signal).catch(timeOut)
+    })
+    await ensemble.advance(1500)
+    ensemble.expireSession(ensemble.coords[0])
+    await ensemble.advance(15_000)
+    assert.deepEqual([starts, codes.has('COORD_WARN_UNHANDLED_FAILURE')], [2, false])
+  })
 
   it('fails with COORD_TIMEOUT if a scheduled run notices its timeout before the timer', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })

@@ -79,6 +79,17 @@ describe('the tls and headers options of connect', () => {
     assert.equal(lock.held, true)
   })
 
+  it('warn again if the tls function recovers, and then fails in the same way', async () => {
+    await using server = await serve(mutualTls)
+    const unusable = { ...clientTls, key: memberTls.key }
+    let tls = clientTls
+    await using _client = await connect(server.address, { tls: () => tls })
+    const warnings = await warningsDuring(async () => {
+      for (tls of [unusable, clientTls, unusable]) await server.restart()
+    })
+    assert.equal(inspect(warnings.map(String)).match(/keeps its certificates/g)?.length, 2)
+  })
+
   it('connect once a failing function succeeds', async () => {
     await using server = await serve(mutualTls)
     const failingOnce = <T>(value: T): (() => T) => {

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { type Histogram, MeterProvider } from '@opentelemetry/sdk-metrics'
 import { joinEnsemble } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
+import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { metrics } from '../../../../adapters/metrics/definitions.ts'
+import { TempFolder } from '../../../support/temp-folder.ts'
 import { until } from '../../../support/until.ts'
 import { Collector, nameInPrometheus } from './otlp.ts'
 
@@ -93,6 +95,18 @@ describe('an OpenTelemetry series whose subject is gone', () => {
     for (const name of ['info', 'has_leader', 'voters', 'voters_reachable'])
       assert.deepEqual(await valuesOf(reader, name), [1], name)
     assert.ok(Number(await valuesOf(reader, 'clock_seconds')) >= closedAt)
+  })
+
+  it("keeps the last values of a closed member's disk gauges", async () => {
+    using folder = new TempFolder()
+    await using coord = await joinEnsemble({ storage: new FileStorage(folder.path) })
+    const reader = new Collector()
+    observe(coord, new MeterProvider({ readers: [reader] }).getMeter('orders'))
+    const used = await valuesOf(reader, 'disk_used_bytes')
+    await coord.close()
+    assert.ok(Number(used) > 0)
+    assert.deepEqual(await valuesOf(reader, 'disk_used_bytes'), used)
+    assert.ok(Number(await valuesOf(reader, 'disk_budget_bytes')) > 0)
   })
 
   it("keeps a closed member's clock running in every later collection", async () => {

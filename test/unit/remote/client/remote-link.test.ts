@@ -166,6 +166,19 @@ describe('a remote session @slow', () => {
     assert.equal((await taken).id, id)
   })
 
+  it('resumes after the caller has wiped the password with which it attached', async () => {
+    await using fleet = await VirtualFleet.start()
+    const first = await fleet.until(fleet.connect().client.openSession())
+    const process = fleet.connect()
+    const password = Uint8Array.from(first.password)
+    const opening = process.client.openSession({ attach: { id: first.id, password } })
+    password.fill(0)
+    const taken = await fleet.until(opening)
+    fleet.cut(process)
+    await fleet.until(taken.sync())
+    assert.deepEqual([taken.id, taken.state], [first.id, 'connected'])
+  })
+
   it('marks its locks as lost before the same process reattaches to the session', async () => {
     await using fleet = await VirtualFleet.start({ delayMs: { min: 1, max: 50 } })
     const { client } = fleet.connect()
