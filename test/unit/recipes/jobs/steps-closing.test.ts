@@ -5,7 +5,7 @@ import { joinEnsemble } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 /** Closes a member during the first step of a workflow, whose second step fails `failures` times. */
-async function closeDuringWorkflow(size: number, backoffMs: number | undefined, failures = 1) {
+async function closeDuringWorkflow(size: 1 | 3, backoffMs: number | undefined, failures = 1) {
   await using ensemble = await createTestEnsemble({ size, seed: 1, valueEncoding: 'json' })
   const [coord] = ensemble.coords
   const jobs = coord.jobs('orders')
