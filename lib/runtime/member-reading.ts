@@ -26,7 +26,7 @@ export function readingOf(member: ReadMember, members: readonly MemberInfo[], me
   const voters = members.filter(({ isVoter }) => isVoter)
   const lagEntries = new Map([[own, 0]])
   if (member.status?.role === 'leading') for (const { name } of members) lagEntries.set(name, 0)
-  const { lagging, otherEnsembles = [], placement, busyLeader } = member.explain()
+  const { lagging, otherEnsembles = [], placement, busyLeader, storeStalledMs = 0 } = member.explain()
   // The number of entries by which a member lags is unknown while it is synchronizing. Default to 1, so that the
   // member does not appear to be caught up.
   for (const { name, entries = 1 } of lagging) lagEntries.set(name, entries)
@@ -37,6 +37,7 @@ export function readingOf(member: ReadMember, members: readonly MemberInfo[], me
     otherEnsembles: otherEnsembles.length,
     isPlacementAtRisk: member.status?.role === 'leading' && placement?.risk !== undefined,
     isLeaderBusy: busyLeader !== undefined,
+    storeStalledSeconds: storeStalledMs / 1000,
     leaderChanges: metrics.leaderChanges,
     lagEntries,
     callsOutstanding: sessions.outstandingCalls,

@@ -90,6 +90,16 @@ export const incidents: readonly Scene[] = [
     },
   },
   {
+    name: 'the disk of a member hangs on a single write',
+    alerts: ['CoordStoreStalled'],
+    options: { durable: true },
+    happens: async (recording) => {
+      recording.follower.disk.syncMs = () => 1e10
+      await recording.fleet.until(writeMuch(recording, 1))
+      await recording.pass(6)
+    },
+  },
+  {
     name: 'all disks are slow',
     alerts: ['CoordCommitsSlow'],
     options: { durable: true },
