@@ -21,6 +21,8 @@ export interface Plan {
   readonly hasSmallThresholds?: boolean
   /** When the copy of a store is taken that is restored at the end of the run (old-copy.ts). */
   readonly oldCopy?: number | 'one voter' | 'lagging voter'
+  /** Whether some disks stall at the end of the run (stalls.ts). */
+  readonly endsWithStalls?: boolean
   readonly faults: readonly Fault[]
   readonly clients: readonly ClientPlan[]
   readonly holders: readonly HolderPlan[]

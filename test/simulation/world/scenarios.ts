@@ -7,6 +7,7 @@ import { machines } from './machines.ts'
 import { oldCopies } from './old-copy.ts'
 import { operatedWorkloads } from './operators/index.ts'
 import type { ClientPlan, Fault, FaultKind, HolderPlan, Operation, Plan, WatcherPlan } from './plan.ts'
+import { stalls } from './stalls.ts'
 import { strays } from './strays.ts'
 import { drawFault, planOf, recipeNames } from './swarm.ts'
 import { thresholds } from './thresholds.ts'
@@ -427,6 +428,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   deploys,
   strays,
   oldCopies,
+  stalls,
   machines,
   thresholds,
 }
