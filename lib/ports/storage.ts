@@ -63,7 +63,8 @@ export interface StoredState {
   readonly checkpoint: Checkpoint | undefined
   /**
    * All log records that have not been dropped, in ascending zxid order. Zxids have gaps, so they cannot show that a
-   * record is missing. A store that can lose single records must number them itself; a transactional database need not.
+   * record is missing. A store that can lose single records must number them itself. A transactional database need not,
+   * provided that it never loses a confirmed commit.
    */
   readonly records: readonly LogRecord[]
 }
@@ -94,6 +95,15 @@ export type ChunkTaker = (chunk: Uint8Array, total: number) => Promise<void>
  * - A damaged store accepts only a change with `reset`, which replaces all its contents. The member commits that change
  *   on the instance whose `open` has rejected, so keep the lock until `close` if the damage allows it.
  * - The caller does not modify bytes after passing them in. Returned bytes belong to the caller.
+ *
+ * A store on a database server must take care of five more rules, which `storageSuite` cannot check. Their reasons are
+ * in docs/guides/writing-adapters.md.
+ * - `commit` rejects if this instance has lost its lock.
+ * - A resolved commit is never lost, not even in a failover.
+ * - Every call has a time limit, because the member sets none.
+ * - A rejected commit must not take effect later than the next successful `open` or `readBack`.
+ * - An error of a second `open` can be final. The member tries again after COORD_STORE_FAILED, and after an error that
+ *   is no `CoordError`. COORD_STORE_DAMAGED starts a repair, and any other code can stop the member.
  */
 export interface Storage {
   /**
@@ -105,15 +115,19 @@ export interface Storage {
    * Opens the store, verifies its integrity and returns the stored state. If the `take` callback is given, the adapter
    * may pass each checkpoint chunk to the callback instead of including the chunks in the result. It then still returns
    * the checkpoint, with an empty `chunks`.
+   *
+   * If the first call fails, `joinEnsemble` rejects with the same error, unless other members can repair the store.
    */
   open(take?: ChunkTaker): Promise<StoredState>
   /**
-   * Rereads the contents of an open store. Unlike a second `open`, it may be called without a preceding failure, but
+   * Rereads the contents of the store. Unlike a second `open`, it may be called without a preceding failure, but
    * never during a commit.
    *
    * A member calls it to rebuild its state from the store when the replicas have diverged and no majority of them
    * agrees. If the adapter omits this method, an operator has to restart the member instead. A member also calls it
    * after a failed commit, so it must read the store itself, and not a cache.
+   *
+   * It can also follow a failed `open`. If the adapter has no connection then, reject at once with COORD_CLOSED.
    */
   readBack?(take?: ChunkTaker): Promise<StoredState>
   /** Applies a change atomically. If `durable` is true, resolves only after the change is synced. */
