@@ -1,6 +1,6 @@
 /** Calls an option of `connect` that is a function, and that supplies the credentials of a new connection. */
 
-import { messageOf } from '../../lib/base/errors.ts'
+import { adapterMessageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
 import { atMost } from '../../lib/system/bounded-waits.ts'
 
@@ -29,7 +29,7 @@ export class OptionFunction<T> {
   async call(): Promise<T> {
     this.#pending ??= this.#fetch().then(
       (value) => ({ value }),
-      (error: unknown) => ({ error: messageOf(error) }),
+      (error: unknown) => ({ error: adapterMessageOf(error) }),
     )
     const answer = await atMost(this.#clock, answerMsMax, this.#pending)
     if (answer === undefined) throw new Error(`the ${this.#name} function did not return within ${answerMsMax} ms`)

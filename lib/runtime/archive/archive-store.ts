@@ -1,6 +1,6 @@
 /** Wraps the `Archive` port with timeouts and retries, so that a call fails only during an outage (rule A11). */
 import { type BackoffRange, nextBackoffMs } from '../../base/backoff.ts'
-import { messageOf } from '../../base/errors.ts'
+import { adapterMessageOf } from '../../base/errors.ts'
 import { oneLine } from '../../base/foreign-text.ts'
 import { withPageRunner } from '../../base/paged-call.ts'
 import type { Archive } from '../../ports/archive.ts'
@@ -36,7 +36,8 @@ const transferMsOf = (bytes: number): number => Math.floor(bytes / 1024)
 /** An upload gets longer, because on a slow link its repetition takes bandwidth that `close()` needs. */
 const uploadMsOf = (bytes: number): number => Math.min(4 * transferMsOf(bytes), slowMs.max + 2 * transferMsOf(bytes))
 
-export const describeFailure = (error: unknown): string => oneLine(messageOf(error)).slice(0, 1000).replace(/\.$/, '')
+export const describeFailure = (error: unknown): string =>
+  oneLine(adapterMessageOf(error)).slice(0, 1000).replace(/\.$/, '')
 
 export class ArchiveStore {
   readonly description: string

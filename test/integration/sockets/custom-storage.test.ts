@@ -1,5 +1,7 @@
 /** A member keeps its side of the `Storage` contract. */
+
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { MemoryNetwork } from '../../../adapters/transport-memory/index.ts'
 import { CoordError } from '../../../lib/index.ts'
 import type { Storage, StoredState } from '../../../lib/ports/index.ts'
@@ -100,4 +102,59 @@ describe('a member with a custom store', () => {
     warningsOf(await world.join(options))
     await until('the store is repaired', () => storage.database.read().values.size > 0)
   })
+})
+
+describe('the error of a store that cannot be reopened', () => {
+  async function failing(world: World, lostError: Error, openError: Error) {
+    const storage = new ServerStorage()
+    const coord = await world.join({ storage, ...patient })
+    const warnings: string[] = []
+    coord.member.on('warning', (message, code) => code === 'COORD_WARN_STORE' && warnings.push(message))
+    const open = mock.fn(() => Promise.reject(openError))
+    Object.assign(storage, { lostError, open, isConnected: false })
+    coord.create('/a').catch(() => {})
+    await until('it has retried or stopped', () => open.mock.callCount() > 2 || coord.state === 'closed')
+    return { ...coord.explain(), warnings }
+  }
+
+  const refused = new Error('ECONNREFUSED')
+  for (const [what, error, shown] of [
+    ['its message', new Error('wrong password'), 'wrong password'],
+    ['a lock', new CoordError('COORD_STORE_LOCKED', 'held by 4711'), 'held by 4711'],
+    ['the reason of a failed fetch', new TypeError('fetch failed', { cause: refused }), 'fetch failed: ECONNREFUSED'],
+    ['the first of several errors', new AggregateError([refused]), 'ECONNREFUSED'],
+    ['no other cause', new Error('no connection', { cause: new Error('postgres://ann:hunter2@db') }), 'no connection'],
+  ] as const)
+    test(`shows ${what} after the first error, without a further warning`, async (world) => {
+      const { reason, warnings } = await failing(world, new Error('disk full'), error)
+      assert.match(reason, new RegExp(`^the store failed: disk full; .*${shown}$`))
+      assert.equal(warnings.length, 1)
+    })
+
+  test('is that of open if the member stops, and readBack only lacks a connection', async (world) => {
+    const locked = new CoordError('COORD_STORE_LOCKED', 'held by 4711')
+    assert.equal((await failing(world, new CoordError('COORD_CLOSED'), locked)).failure, 'held by 4711')
+  })
+})
+
+describe('a store that is reopened', () => {
+  for (const losesCommits of [true, false])
+    test(`causes ${losesCommits ? 'a warning if it has lost' : 'no warning if it has all'} commits`, async (world) => {
+      const [network, storage, peers] = [new MemoryNetwork(), new ServerStorage(), ['a', 'b']]
+      const start = (name: string, store: Storage) =>
+        world.join({ name, peers, transport: network.transport(name), storage: store, ...patient })
+      const [coord] = await Promise.all([start('a', storage), start('b', new ServerStorage())])
+      const warnings: string[] = []
+      coord.member.on('warning', (message) => warnings.push(message))
+      const { lastZxid } = coord.member
+      await coord.create('/acknowledged')
+      if (losesCommits) storage.database.write({ truncateAfter: lastZxid })
+      storage.isConnected = false
+      coord.create('/next').catch(() => {})
+      await until('the store is open again', () => storage.isConnected)
+      assert.equal(
+        warnings.filter((message) => /lost commits that it had confirmed/.test(message)).length,
+        +losesCommits,
+      )
+    })
 })

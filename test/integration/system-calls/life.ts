@@ -122,7 +122,10 @@ export class Life {
       const { db, ...options } = setUp()
       try {
         const coord: Coord = await this.within('joinEnsemble', joinEnsemble({ joinTimeoutMs: patienceMs, ...options }))
-        coord.member.on('warning', (message) => this.note('warning', message))
+        coord.member.on('warning', (message) => {
+          this.note('warning', message)
+          if (message.includes('has lost commits')) this.problem('false-warning', message)
+        })
         return { coord, db }
       } catch (error) {
         await db?.close()

@@ -160,6 +160,7 @@ class Story implements AsyncDisposable {
     await this.#allServe()
     this.#isTold = true
     await this.#check()
+    assert.ok(!this.#marks.has('store.lostCommits'), 'a member blamed an honest store for a loss')
     return {
       boundaries: this.#boundaries,
       acknowledged: this.#acknowledged.size,
