@@ -9,7 +9,12 @@
 export interface AuthScheme {
   /** The scheme's name in ACL entries. The names world, auth, digest, ip, super and scrypt are reserved. */
   readonly scheme: string
-  /** Returns the ids that these credentials authenticate. Return an empty array or throw to reject the credentials. */
+  /**
+   * Returns the ids that these credentials authenticate. Return an empty array to reject the credentials.
+   *
+   * An error rejects them too. The client never sees it, but the member warns with its message, at most once a minute.
+   * The warning hides the words that also occur in the credentials. It cannot hide a secret that you have decoded.
+   */
   authenticate(credentials: Uint8Array): readonly string[] | Promise<readonly string[]>
   /** Returns whether `id` is valid in an ACL entry. By default any non-empty string is valid. */
   isValidId?(id: string): boolean

@@ -3,6 +3,7 @@
  * application provides. The member that hosts a session verifies the credentials and attaches the resulting identities
  * to the session's writes.
  */
+
 import { createHash, scrypt } from 'node:crypto'
 import { CoordError } from '../../base/errors.ts'
 import {
@@ -17,6 +18,7 @@ import {
 import type { Operation } from '../../core/tree/operation.ts'
 import type { AuthScheme } from '../../ports/auth-scheme.ts'
 import { inContext } from '../../system/ambient.ts'
+import type { SchemeErrorListener } from './scheme-warnings.ts'
 
 /**
  * The built-in schemes, whose names an application cannot reuse. `x509` (the subject of a client certificate) is also
@@ -90,6 +92,7 @@ function requireUser(user: string): void {
 export class Authentication {
   readonly #schemes: ReadonlyMap<string, AuthScheme>
   readonly #superDigest: string | undefined
+  readonly #onError: SchemeErrorListener | undefined
   /**
    * Runs application schemes in the async context in which they were registered, rather than in the context of a
    * client's call.
@@ -97,7 +100,7 @@ export class Authentication {
   readonly #run = inContext((act: () => unknown) => act())
 
   /** `superDigest` is the `digest` id that identifies the superuser. */
-  constructor(schemes: readonly AuthScheme[] = [], superDigest?: string) {
+  constructor(schemes: readonly AuthScheme[] = [], superDigest?: string, onError?: SchemeErrorListener) {
     const known = new Set(ownSchemes)
     for (const { scheme } of schemes) {
       if (known.has(scheme)) throw new TypeError(`the scheme ${scheme} already exists: choose another name`)
@@ -107,6 +110,7 @@ export class Authentication {
     }
     this.#schemes = new Map(schemes.map((scheme) => [scheme.scheme, scheme]))
     this.#superDigest = superDigest
+    this.#onError = onError
   }
 
   /**
@@ -125,7 +129,7 @@ export class Authentication {
     const port = this.#schemes.get(scheme)
     if (port === undefined)
       throw authFailure(`this member does not support the authentication scheme ${JSON.stringify(scheme)}`)
-    return this.#run(() => authenticateWith(port, credentials)) as Promise<readonly Identity[]>
+    return this.#run(() => authenticateWith(port, credentials, this.#onError)) as Promise<readonly Identity[]>
   }
 
   /** Replaces each ACL entry that has an unknown scheme or an invalid id with an entry that every member rejects. */
@@ -198,13 +202,18 @@ async function scryptIdentity(credentials: string, isWanted: () => boolean): Pro
   return [identity]
 }
 
-async function authenticateWith(port: AuthScheme, credentials: Uint8Array): Promise<readonly Identity[]> {
+async function authenticateWith(
+  port: AuthScheme,
+  credentials: Uint8Array,
+  onError?: SchemeErrorListener,
+): Promise<readonly Identity[]> {
   const { scheme } = port
   let ids: unknown
   try {
     // Give the application its own buffer, because the credentials may be a view into a pooled block.
     ids = await port.authenticate(new Uint8Array(credentials))
   } catch (cause) {
+    onError?.(scheme, cause, credentials)
     throw authFailure(`the scheme ${scheme} rejected the credentials`, cause)
   }
   if (!Array.isArray(ids) || ids.length === 0) throw authFailure(`the scheme ${scheme} rejected the credentials`)

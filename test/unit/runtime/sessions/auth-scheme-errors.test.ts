@@ -17,4 +17,21 @@ describe('authentication schemes', () => {
       message: /does not support the authentication scheme "jwt"/,
     })
   })
+
+  for (const [what, credentials, fail, shown] of [
+    ['an outage', 'ann:hunter2', () => assert.fail('ECONNREFUSED'), /ECONNREFUSED/],
+    ['a quoted password', 'ann:h!u?n', (text: string) => assert.fail(`wrong: ${text.slice(4)}`), /wrong: \*+$/],
+    ['a quoted excerpt', '{"password":hunter2hunter2hunter2}', JSON.parse, /^(?!.*hunter).*JSON/],
+    ['a value without text', 'ann:hunter2', () => Promise.reject(Object.create(null) as Error), /no message/],
+  ] as const)
+    it(`cause one warning, and show the client nothing, for an error with ${what}`, async () => {
+      const authenticate = (bytes: Uint8Array) => fail(Buffer.from(bytes).toString())
+      await using coord = await joinEnsemble({ authSchemes: [{ scheme: 'ldap', authenticate }] })
+      const warnings: string[] = []
+      coord.member.on('warning', (message, code) => code === 'COORD_WARN_AUTH_CALLBACK' && warnings.push(message))
+      for (let count = 0; count < 3; count++)
+        await assert.rejects(coord.addAuth('ldap', credentials), { message: /ldap rejected the credentials$/ })
+      assert.equal(warnings.length, 1)
+      assert.match(warnings.join(), shown)
+    })
 })
