@@ -249,7 +249,7 @@ export class RateLimit {
 
   /**
    * Returns the status of a key without taking a permit, for example for response headers. The result of `use` already
-   * includes this information.
+   * includes this information. A remote client needs `access: 'write'`, or the call rejects with `COORD_NO_AUTH`.
    */
   async status(key = 'all', ...ignored: []): Promise<RateLimitStatus> {
     warnOfIgnoredOptions('rateLimit.status', ignored)
