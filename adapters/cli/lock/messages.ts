@@ -27,7 +27,8 @@ export type ToKeeper =
   /**
    * Asks the child process that holds the lock to forward a signal to the wrapped command. Signals sent to the whole
    * process group are normally skipped, because the command receives them directly. `always` forces forwarding, in case
-   * the command was spawned just after the signal was sent.
+   * the command was spawned just after the signal was sent. A command that is starting can therefore receive a signal
+   * twice.
    */
   | { readonly kind: 'signal'; readonly signal: NodeJS.Signals; readonly always: boolean }
   /** Acknowledges `signalled`. It follows the CLI process's own `signal` message for the same signal, if any. */

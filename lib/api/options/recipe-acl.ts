@@ -7,6 +7,9 @@ export interface RecipeAcl {
   /**
    * The ACL of the nodes that the recipe creates, which controls access to the recipe's locks, items and registrations.
    * Defaults to the client's `recipeAcl`.
+   *
+   * A job that a worker may not read is offered to another worker. That delays the job by a second, and uses up no
+   * attempt. The retry of a job with an ACL of its own may return to the worker that has failed it.
    */
   readonly acl?: readonly AclEntry[] | undefined
 }
