@@ -53,7 +53,8 @@ steps_of() {
       simulated npm run test:simulation -- --jobs 1 growth/ --grep @sample
       simulated npm run compare -- --sample
       simulated npm run sim -- library --seed 1 --seeds 3
-      simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random
+      simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random \
+        growth/meddling
       simulated npm run sim -- library --seed 1 --scenario ownCloses --seeds 1
       simulated npm run sim -- --seed 1 --seeds 10
       simulated npm run sim -- library --seed 1 --scenario bursts --seeds 1
