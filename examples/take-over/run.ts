@@ -1,5 +1,5 @@
 /**
- * This demo runs the README's first program twice, kills the process that is sending emails, and shows the other
+ * This demo runs the README's mailer twice, kills the process that is sending emails, and shows the other
  * process taking over. The output is live, and the exit code is 0 only if every expected line appears. `--svg FILE`
  * also saves the run as an animation.
  */

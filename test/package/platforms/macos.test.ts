@@ -43,7 +43,7 @@ describe('the package on simulated macOS', () => {
   after(() => folder !== '' && rmSync(folder, { recursive: true }))
 
   it('runs the README examples', async () => {
-    assert.equal(readmePrograms.length, 3)
+    assert.equal(readmePrograms.length, 4)
     for (const [index, program] of readmePrograms.entries()) {
       const ready = await withFreePorts(program.code, program.processes)
       const file = `${index}.mjs`

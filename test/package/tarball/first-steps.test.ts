@@ -49,7 +49,7 @@ describe("the README's quick start programs", () => {
       it(`run as ${type} on ${version === undefined ? 'this Node' : `Node ${version}`}`, async () => {
         const node =
           version === undefined ? process.execPath : join(installed, `node_modules/node-${version}/bin/${executable}`)
-        assert.equal(readmePrograms.length, 3)
+        assert.equal(readmePrograms.length, 4)
         for (const [index, { processes, output }] of readmePrograms.entries()) {
           const start = (args: readonly string[], env: Record<string, string> = {}): ChildProcess =>
             spawn(node, [`${index}.${extension}`, ...args], {

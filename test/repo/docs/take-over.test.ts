@@ -1,5 +1,5 @@
 /**
- * examples/take-over demonstrates the README's first program, which test/package/tarball/first-steps.test.ts runs.
+ * examples/take-over demonstrates the README's leader election, which test/package/tarball/first-steps.test.ts runs.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -9,9 +9,9 @@ import { root } from './pages.ts'
 import { readmePrograms } from './together.ts'
 
 describe('the take-over demo', () => {
-  it("runs the same code as the README's first program @slow", () => {
+  it("runs the same code as the README's leader election @slow", () => {
     const program = readFileSync(join(root, 'examples/take-over/mailer.mjs'), 'utf8')
-    assert.equal(program, readmePrograms[0]?.code)
+    assert.equal(program, readmePrograms[1]?.code)
   })
 
   it('is rendered as an SVG animation that shows each line at its recorded time', () => {
