@@ -88,7 +88,7 @@ export class Restore {
       throw rejection(`${fromPath} is only a part of a recipe: restore ${place.root} instead`)
     if (from.info.zxid > this.#targetZxid)
       throw rejection(
-        'the backup has a higher zxid than this ensemble, so fencing tokens would decrease: import it into an ensemble that was created after the backup, or use restoreFrom',
+        'the backup has a higher zxid than this ensemble, so fencing tokens would decrease: run `transfer` to raise the zxid, and import again. If there is only one voter and it has a store, restart that voter instead. If the error remains, check the clocks of both ensembles',
       )
   }
 
