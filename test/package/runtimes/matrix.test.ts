@@ -52,7 +52,7 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
       const start = commandOf(runtime, file)
       if (processes > 1)
         runs.push(runTogether(ready, (args, env) => project.spawn([...start, ...args], env, directory)))
-      else runs.push(project.run(start).then((printed) => assert.equal(printed, output)))
+      else runs.push(project.run(start, {}, directory).then((printed) => assert.equal(printed, output)))
     }
     await Promise.all(runs)
   })

@@ -108,8 +108,8 @@ export class Project {
   }
 
   /** Runs a command that must exit by itself with code 0, and returns its output. */
-  async run(command: Command, env?: Record<string, string>): Promise<string> {
-    const { code, output } = await ended(this.spawn(command, env))
+  async run(command: Command, env?: Record<string, string>, cwd?: string): Promise<string> {
+    const { code, output } = await ended(this.spawn(command, env, cwd))
     assert.equal(code, 0, `${command.join(' ')} exited with ${String(code)}:\n${output}`)
     return output
   }
