@@ -157,6 +157,18 @@ export const incidents: readonly Scene[] = [
     },
   },
   {
+    name: 'a partition fails permanently',
+    alerts: ['CoordTasksFailed'],
+    happens: async (recording) => {
+      const { fleet, leader } = recording
+      const shards = (leader.coord as Coord<unknown>).workers('/shards', { attempts: 2 })
+      const worker = await fleet.until(shards.work(() => Promise.reject(new Error('no database'))))
+      worker.on('failed', () => {})
+      await fleet.until(shards.partition({ a: new Uint8Array(1) }))
+      await recording.pass(2)
+    },
+  },
+  {
     name: 'jobs fail for good',
     alerts: ['CoordJobsGivenUp'],
     happens: async (recording) => {

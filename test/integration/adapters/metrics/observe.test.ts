@@ -41,7 +41,7 @@ describe('observe with prom-client', () => {
     await coord.create('/a', new Uint8Array(100))
     const samples = await scrape(registry)
     // Job and queue metrics appear only when jobs or queues are in use.
-    for (const { name, type } of metrics.filter((metric) => !/_jobs|_queue/.test(metric.name))) {
+    for (const { name, type } of metrics.filter((metric) => !/_jobs|_queue|_tasks/.test(metric.name))) {
       const ofMetric = samples.filter((sample) => sample.name === (type === 'histogram' ? `${name}_count` : name))
       assert.ok(ofMetric.length > 0, name)
       for (const { labels } of ofMetric) assert.equal(labels['member'], 'orders-1')
