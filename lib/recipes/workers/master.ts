@@ -2,6 +2,9 @@
  * The master is the worker that is elected to assign tasks, by being first in the `masters` wait queue. It watches the
  * tree, computes which worker should have each task, and writes the changes. Every write is fenced by the master's
  * election node. After a failover, the new master rebuilds its state from the tree.
+ *
+ * If the master stops responding, another worker takes over when the master's session ends. That happens sooner if only
+ * its event loop is blocked, and its member runs in a worker thread.
  */
 
 import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'

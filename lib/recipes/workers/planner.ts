@@ -69,7 +69,7 @@ export abstract class Planner implements WritePlanner {
   protected abstract planTask(task: string, times: Times): readonly Operation[]
 
   /** Assigns unassigned tasks to workers. `room` is roughly how many more operations fit into the transaction. */
-  protected abstract assign(room: number, add: AddPlannedWrite): void
+  protected abstract assign(room: number, add: AddPlannedWrite, times: Times): void
 
   /** Whether any task or worker is waiting to be replanned. */
   get hasMore(): boolean {
@@ -112,7 +112,7 @@ export abstract class Planner implements WritePlanner {
       planned += 1
       if (!add(task, this.planTask(task, times))) return writes
     }
-    this.assign(room, add)
+    this.assign(room, add, times)
     return writes
   }
 

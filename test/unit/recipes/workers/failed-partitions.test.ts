@@ -1,0 +1,179 @@
+/** A broken worker costs at most its share of the partitions, and bad partitions cost a healthy worker nothing. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { metrics, type NumberMetric } from '../../../../adapters/metrics/definitions.ts'
+import type { TaskRun, Worker, WorkersOptions } from '../../../../lib/recipes/index.ts'
+import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+
+interface Process {
+  readonly capacity?: number
+  /** Makes the worker fail every shard after this time. */
+  readonly failsAfterMs?: (shard: number) => number
+}
+
+const broken: Process = { failsAfterMs: () => 0 }
+
+async function createFleet(options: WorkersOptions = {}, isBad = (_shard: number): boolean => false) {
+  const ensemble = await createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json' })
+  const shards = ensemble.coords[0].workers<number>('/shards', { attempts: 3, ...options })
+  const counts = { running: 0, badRuns: 0, workers: 0 }
+  const harmed = new Set<number>()
+  async function start({ capacity = 30, failsAfterMs }: Process = {}): Promise<Worker<number>> {
+    const read = async (shard: number, { signal }: TaskRun): Promise<void> => {
+      if (isBad(shard)) throw new Error(`corrupt shard, run ${++counts.badRuns}`)
+      if (failsAfterMs !== undefined) {
+        harmed.add(shard)
+        await Promise.race([ensemble.sleep(failsAfterMs(shard)), once(signal, 'abort')])
+        throw new Error('no database')
+      }
+      counts.running += 1
+      await once(signal, 'abort')
+      counts.running -= 1
+    }
+    const starting = shards.work(read, { capacity, name: `worker-${++counts.workers}` })
+    return await ensemble.until(starting.then((worker) => worker.on('failed', () => {})))
+  }
+  async function partition(length: number): Promise<void> {
+    await ensemble.until(shards.partition(Object.fromEntries(Array.from({ length }, (_, shard) => [shard, shard]))))
+    await ensemble.advance(1000)
+  }
+  async function replace(worker: Worker<number>): Promise<Worker<number>> {
+    const next = await start()
+    await ensemble.until(worker.close())
+    await ensemble.advance(40_000)
+    return next
+  }
+  return {
+    ensemble,
+    counts,
+    harmed,
+    start,
+    partition,
+    replace,
+    [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose](),
+  }
+}
+
+const sharesOf = (...workers: readonly Worker<number>[]): number[] => workers.map(({ tasks }) => tasks.length)
+
+describe('a broken worker of partitions @slow', () => {
+  const canaries: readonly (readonly [string, WorkersOptions, Process, share: number])[] = [
+    ['fails at once', {}, broken, 3],
+    ['has one attempt', { attempts: 1 }, broken, 3],
+    ['never runs out of attempts', { attempts: 1000 }, broken, 3],
+    ['has a capacity of 1', {}, { ...broken, capacity: 1 }, 1],
+    ['gets its share by capacity', { policy: 'capacity' }, { ...broken, capacity: 20 }, 2],
+    ['fails slowly', {}, { failsAfterMs: (shard) => 5000 + 9000 * shard }, 3],
+    [
+      'fails its only attempts slowly',
+      { attempts: 1 },
+      { failsAfterMs: (shard) => 35_000 * Math.max(1, shard - 7) },
+      3,
+    ],
+  ]
+  for (const [name, options, canary, share] of canaries)
+    it(`takes only its share if it ${name}`, async () => {
+      await using fleet = await createFleet(options)
+      for (let count = 0; count < 3; count += 1) await fleet.start()
+      await fleet.partition(12)
+      await fleet.start(canary)
+      await fleet.ensemble.advance(400_000)
+      assert.deepEqual([fleet.harmed.size, fleet.counts.running], [share, 12 - share])
+    })
+
+  for (const attempts of [1, 2, 3])
+    it(`fails only its share if it is there from the start, with ${attempts} attempts`, async () => {
+      await using fleet = await createFleet({ attempts })
+      for (const process of [broken, {}, broken, {}]) await fleet.start(process)
+      await fleet.partition(12)
+      await fleet.ensemble.advance(100_000)
+      assert.equal(fleet.counts.running, 6)
+    })
+
+  for (const policy of ['balanced', 'capacity', 'sticky'] as const)
+    it(`gets no further share from new masters, with the policy ${policy}`, async () => {
+      await using fleet = await createFleet({ policy })
+      const healthy = [await fleet.start(), await fleet.start(), await fleet.start()]
+      await fleet.partition(12)
+      await fleet.start(broken)
+      await fleet.ensemble.advance(40_000)
+      for (let count = 0; count < 9; count += 1) healthy.push(await fleet.replace(healthy.shift() as Worker<number>))
+      assert.ok(fleet.counts.running >= 9, `${fleet.counts.running} partitions run`)
+    })
+
+  it('shows in a metric until its partitions are retried', async () => {
+    await using fleet = await createFleet()
+    const { ensemble } = fleet
+    const [coord] = ensemble.coords
+    const metric = metrics.find(({ name }) => name === 'embedded_coord_tasks_failed') as NumberMetric
+    const scrape = async (): Promise<unknown> => {
+      coord.measurements.read()
+      await ensemble.advance(1000)
+      return [...metric.samples(coord.measurements.read())]
+    }
+    const canary = await fleet.start(broken)
+    await fleet.partition(2)
+    await ensemble.until(coord.workers('/shards').submit(2))
+    await ensemble.advance(2000)
+    await fleet.replace(canary)
+    assert.deepEqual(await scrape(), [[{ workers: '/shards' }, 3]])
+    await ensemble.until(coord.delete('/shards/failed', { recursive: true }))
+    await ensemble.advance(1000)
+    assert.deepEqual(await scrape(), [[{ workers: '/shards' }, 0]])
+  })
+})
+
+describe('a healthy worker with bad partitions @slow', () => {
+  for (const policy of ['balanced', 'capacity'] as const) {
+    for (const afterMs of [5000, 120_000])
+      it(`shares the good ones with a worker that joins after ${afterMs} ms, with the policy ${policy}`, async () => {
+        await using fleet = await createFleet({ policy }, (shard) => shard % 2 === 0)
+        const first = await fleet.start()
+        await fleet.partition(12)
+        await fleet.ensemble.advance(afterMs)
+        const second = await fleet.start()
+        await fleet.ensemble.advance(1000)
+        assert.deepEqual(sharesOf(first, second), [3, 3])
+      })
+
+    it(`regains its share if all of its own were bad, with the policy ${policy}`, async () => {
+      await using fleet = await createFleet({ policy }, (shard) => shard % 2 === 0)
+      const workers = [await fleet.start(), await fleet.start()]
+      await fleet.partition(12)
+      await fleet.ensemble.advance(35_000)
+      assert.deepEqual([sharesOf(...workers), fleet.counts.badRuns], [[3, 3], 18])
+    })
+  }
+
+  for (const count of [6, 8])
+    it(`gets its share of new partitions after 6 of ${count} have failed`, async () => {
+      await using fleet = await createFleet({}, (shard) => shard < 6)
+      const first = await fleet.start()
+      await fleet.partition(count)
+      await fleet.ensemble.advance(60_000)
+      const second = await fleet.start()
+      await fleet.partition(18)
+      await fleet.ensemble.advance(35_000)
+      assert.deepEqual(sharesOf(first, second), [6, 6])
+    })
+
+  it('takes a partition for which no other worker has room', async () => {
+    await using fleet = await createFleet({ attempts: 1 }, (shard) => shard === 0)
+    await fleet.start({ capacity: 1 })
+    await fleet.partition(2)
+    assert.equal(fleet.counts.running, 1)
+  })
+
+  it('gives newcomers their share during and after the retries, and leaves the failed one failed', async () => {
+    await using fleet = await createFleet({ attempts: 6 }, (shard) => shard === 0)
+    await fleet.start()
+    await fleet.partition(13)
+    const second = await fleet.start()
+    await fleet.ensemble.advance(1000)
+    assert.equal(second.tasks.length, 6)
+    await fleet.ensemble.advance(10_000)
+    const third = await fleet.start()
+    await fleet.partition(13)
+    assert.deepEqual([third.tasks.length, fleet.counts.badRuns], [4, 6])
+  })
+})
