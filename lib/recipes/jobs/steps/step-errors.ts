@@ -11,7 +11,9 @@ const [textMax, stackMax, causesMax] = [500, 2000, 4]
 
 export const labelOf = (name: string): string => JSON.stringify(decodedName(name))
 
-export const describeStepError = (error: unknown): string => textOfError(error).slice(0, textMax)
+export const shortenStepError = (text: string): string => text.slice(0, textMax)
+
+export const describeStepError = (error: unknown): string => shortenStepError(textOfError(error))
 
 const cut = (text: unknown, max: number): string | undefined =>
   typeof text === 'string' ? text.slice(0, max) : undefined

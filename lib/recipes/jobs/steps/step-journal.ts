@@ -36,6 +36,8 @@ export interface StepEntry extends StepRecord {
   readonly position: number
   /** The leader's wall clock when the entry was appended. */
   readonly at: number
+  /** The zxid of the entry's last write, unless this run wrote it. An overwritten note keeps its position. */
+  readonly zxid?: bigint
   readonly value: Uint8Array | undefined
   isVoid?: boolean | undefined
 }
@@ -127,6 +129,7 @@ export class StepJournal {
         ...(record as unknown as StepRecord),
         position: start + index,
         at: result.stat.mtime,
+        zxid: result.stat.mzxid,
         value: ownBytes(value),
       })
     }
