@@ -1,0 +1,94 @@
+/** A new version of the application takes over the work of the old one. */
+import { once } from 'node:events'
+import type { JobRun, TaskRun } from '../../../lib/recipes/index.ts'
+import { advanceUntil } from '../../support/until.ts'
+import { resultOf, type Scenario } from '../scenario.ts'
+
+function* partitions(): Iterable<Scenario> {
+  for (const isBroken of [true, false])
+    for (const policy of ['balanced', 'capacity', 'sticky'] as const)
+      yield {
+        name: `${isBroken ? 'a broken worker of partitions' : 'a new worker beside bad partitions'} | ${policy}`,
+        isSample: policy === 'balanced',
+        async run(api, { seed }) {
+          await using ensemble = await api.createTestEnsemble({ size: 1, seed, valueEncoding: 'json' })
+          const shards = ensemble.coords[0].workers<number>('/shards', { policy, attempts: 3 })
+          const fail = (): Promise<unknown> => Promise.reject(new Error('cannot read the shard'))
+          const read = (shard: number, run: TaskRun) => (isBroken || shard % 3 > 0 ? once(run.signal, 'abort') : fail())
+          const start = (fn: typeof read) =>
+            ensemble.until(shards.work(fn, { capacity: 12 }).then((worker) => worker.on('failed', () => {})))
+          const workers = [await start(read), await start(read), await start(read)]
+          await ensemble.until(shards.partition(Object.fromEntries(Array.from({ length: 12 }, (_, n) => [n, n]))))
+          await ensemble.advance(5000)
+          workers.push(await start(isBroken ? fail : read))
+          await ensemble.advance(60_000)
+          const shares = workers.map(({ tasks }) => tasks.length)
+          return {
+            costs: { 'running partitions': shares.reduce((sum, share) => sum + share) },
+            results: { shares: isBroken || policy === 'sticky' ? undefined : shares.join() },
+          }
+        },
+      }
+}
+
+function* editedSchedules(): Iterable<Scenario> {
+  for (const lateMinutes of [1, 540])
+    for (const missed of ['skip', 'all'] as const)
+      yield {
+        name: `an edited schedule | ${lateMinutes} min late, ${missed}`,
+        isSample: missed === 'all',
+        async run(api, { seed }) {
+          await using ensemble = await api.createTestEnsemble({ size: 1, seed })
+          const [coord] = ensemble.coords
+          const costs = { runs: 0, 'missed events': 0 }
+          const start = (times: string) =>
+            coord
+              .schedule('report', times, () => costs.runs++, { timeZone: 'UTC', missed })
+              .on('missed', () => costs['missed events']++)
+          const old = start('0 3 * * *')
+          await ensemble.advance(1000)
+          await ensemble.until(old.close())
+          // The virtual clock starts at midnight.
+          ensemble.jumpWallClock(coord, (180 + lateMinutes) * 60_000)
+          start('0 3,15 * * *')
+          await ensemble.advance(15_000)
+          return { costs }
+        },
+      }
+}
+
+function* changedAttempts(): Iterable<Scenario> {
+  for (const isInStep of [true, false])
+    for (const attempts of [2, 5, 7])
+      yield {
+        name: `changed attempts | ${isInStep ? 'in' : 'after'} a step, from 6 to ${attempts}`,
+        isSample: attempts === 2,
+        async run(api, { seed }) {
+          await using ensemble = await api.createTestEnsemble({ size: 1, seed, valueEncoding: 'json' })
+          const trips = ensemble.coords[0].jobs('trips')
+          let failures = 0
+          const rent = (): Promise<never> => Promise.reject(new Error(`request ${++failures} failed`))
+          async function book(_trip: unknown, run: JobRun): Promise<string> {
+            await run.step('hotel', () => 'booked')
+            return isInStep ? run.step('car', rent).catch(() => run.step('undo', () => 'cancelled')) : rent()
+          }
+          const old = (await ensemble.until(trips.work(book, { attempts: 6 }))).on('failed', () => {})
+          const job = await ensemble.until(trips.submit('Rome'))
+          await advanceUntil(ensemble, () => failures === 3, 'the job has failed three times')
+          await ensemble.until(old.close())
+          const next = await ensemble.until(trips.work(book, { attempts }))
+          next.on('failed', () => {})
+          return {
+            results: {
+              job: await ensemble.until(
+                resultOf(() => job.result()),
+                120_000,
+              ),
+              failures: `${failures}`,
+            },
+          }
+        },
+      }
+}
+
+export const scenarios = (): Iterable<Scenario> => [...partitions(), ...editedSchedules(), ...changedAttempts()]
