@@ -72,7 +72,7 @@ steps_of() {
       ;;
     comparison)
       simulated npm run compare -- pipelines --start "$START" --seeds 40
-      for family in shutdowns calls recoveries interruptions access contention hand-overs; do simulated npm run compare -- "$family" --start "$START"; done
+      for family in shutdowns calls recoveries interruptions access contention hand-overs deploys; do simulated npm run compare -- "$family" --start "$START"; done
       simulated npx tsx test/comparison/planted.ts
       ;;
     sim-library)

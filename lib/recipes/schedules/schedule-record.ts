@@ -184,12 +184,6 @@ export function withFiring(
   leavesOpen: boolean,
 ): ScheduleRecord {
   const at = Date.parse(firing.scheduledAt)
-  const firings = [...record.firings, firing].slice(-historyMax)
-  return { ...withBegun(record, times, at, leavesOpen), firings, settled: at, isWanted: undefined }
-}
-
-/** Returns a copy of the record in which the run scheduled for `at` can no longer start. */
-export function withBegun(record: ScheduleRecord, times: Times, at: number, leavesOpen: boolean): ScheduleRecord {
   const { through, open } = record
   const range = open.find(isIn(at)) ?? ([through + 1, at] as const)
   const rest = [...(leavesOpen ? [[range[0], at - 1] as const] : []), [at + 1, range[1]] as const].filter(
@@ -198,7 +192,10 @@ export function withBegun(record: ScheduleRecord, times: Times, at: number, leav
   return {
     ...record,
     through: Math.max(through, at),
+    firings: [...record.firings, firing].slice(-historyMax),
     open: [...open.filter((each) => each !== range), ...rest].slice(-openMax),
+    settled: at,
+    isWanted: undefined,
   }
 }
 

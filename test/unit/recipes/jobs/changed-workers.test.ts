@@ -1,6 +1,5 @@
 /** A deploy changes the worker's `attempts` or a call while a job is unfinished. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import type { JobRun } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { advanceUntil } from '../../../support/until.ts'
@@ -70,17 +69,6 @@ describe('a worker with fewer attempts @slow', () => {
     'was followed by a crash': [
       3,
       (run, tools) => (run.attempt === 4 ? tools.crash() : run.step('car', () => tools.fail())),
-    ],
-    'was retried beside a step that the deploy has interrupted': [
-      4,
-      (run, tools) =>
-        Promise.all([
-          run.step('car', () => tools.fail()),
-          run.step('flight', async ({ signal }) => {
-            if (tools.count >= 3) await once(signal, 'abort')
-            throw new Error('no seat')
-          }),
-        ]),
     ],
   }
   for (const [name, [failures, workflow]] of Object.entries(steps))

@@ -32,11 +32,11 @@ const edits: Readonly<Record<string, Edit>> = {
   },
   'keeps it just within lateMs': { to: twice, down: [-minute, hour - 1000], events: '03:00' },
   'drops it just after lateMs': { to: twice, options: all, down: [-minute, hour + 1000], events: '' },
-  'keeps it before firings that only the new expression has': {
+  'drops it once the new expression has had a later firing': {
     to: '*/5 * * * *',
     options: all,
     down: [-minute, 11 * minute],
-    events: '03:00',
+    events: '',
   },
   'keeps it for the next leader during its jitter': {
     to: twice,
@@ -50,14 +50,14 @@ const edits: Readonly<Record<string, Edit>> = {
     options: all,
     down: [-minute, 6 * minute],
     restarts: true,
-    events: '03:00',
+    events: '',
   },
-  'catches up on several timely firings': {
+  'keeps only the latest of several common firings': {
     from: '*/10 3 * * *',
     to: '*/5 3 * * *',
     options: all,
-    down: [-minute, 16 * minute],
-    events: 'missed,03:00,03:10',
+    down: [-minute, 11 * minute],
+    events: '03:10',
   },
   'drops a firing that only one expression has': {
     to: '1 3 * * *',
