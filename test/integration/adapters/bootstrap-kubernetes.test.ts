@@ -117,6 +117,21 @@ describe('kubernetesLease', () => {
     assert.deepEqual(requests, [])
   })
 
+  test('verifies the API server even with NODE_TLS_REJECT_UNAUTHORIZED=0', async (server) => {
+    const { lease, options, https, replies, requests } = server
+    const { env } = process
+    process.env = { ...env, NODE_TLS_REJECT_UNAUTHORIZED: '0' }
+    try {
+      replies.push(found('first'), found('forged'))
+      assert.equal(await lease.read(signal), 'first')
+      https.setSecureContext(strangerTls)
+      await assert.rejects(kubernetesLease('orders', options).read(signal), /certificate/)
+      assert.deepEqual([requests.length, process.env['NODE_TLS_REJECT_UNAUTHORIZED']], [1, '0'])
+    } finally {
+      process.env = env
+    }
+  })
+
   test('renews the Lease with a single PUT request that includes the uid and resourceVersion', async ({
     lease,
     replies,
