@@ -7,6 +7,7 @@
  */
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { BroadcastFlags, Room } from 'socket.io-adapter'
+import { parseStoredJson } from '../../lib/api/values/stored-json.ts'
 
 /** Selects the sockets of a namespace that are in any of `rooms` (all sockets if it is empty) and in none of `except`. */
 export interface Selection {
@@ -175,7 +176,8 @@ export const recipientOf = (bytes: Buffer): string | undefined =>
 /** Decodes a message. Binary values become `Buffer`s. Throws if the bytes are not a message. */
 export function decodeMessage(bytes: Buffer): Message {
   let position = lengthBytes + bytes.readUInt32BE()
-  const [message, attachments] = JSON.parse(bytes.toString('utf8', lengthBytes, position)) as [Message, Attachment[]]
+  const json = bytes.toString('utf8', lengthBytes, position)
+  const [message, attachments] = parseStoredJson(json) as [Message, Attachment[]]
   for (const [path, kind, value] of attachments) {
     let parent = message as unknown as Record<string | number, unknown>
     for (const [depth, key] of path.entries()) {

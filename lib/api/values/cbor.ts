@@ -12,6 +12,7 @@ import { Encoder } from 'cbor-x/encode'
 import { copyOf } from '../../base/bytes.ts'
 import { classOf, isObject, isPlain, isPromise, withArticle } from '../options/checks.ts'
 import { bigintBytesMax, byteOrderMark, checkCbor, depthMax, type StringSpan, startsWithBom } from './cbor-check.ts'
+import { parseStoredJson } from './stored-json.ts'
 
 const options = { useRecords: false, mapsAsObjects: true, variableMapSize: true, tagUint8Array: false } as const
 const encoder = new Encoder(options)
@@ -57,7 +58,7 @@ export function toCbor(value: unknown): Uint8Array {
 
 /** Decodes CBOR or JSON, and throws for any other data. */
 export function fromCbor(bytes: Uint8Array): unknown {
-  if ((bytes[0] ?? 0) < 0x80) return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
+  if ((bytes[0] ?? 0) < 0x80) return parseStoredJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   const isMarked = marker.every((byte, index) => byte === bytes[index])
   const item = isMarked ? bytes.subarray(marker.length) : bytes
   const bomStrings = checkCbor(item)

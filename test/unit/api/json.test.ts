@@ -1,7 +1,12 @@
 /** A JSON value either round-trips or causes a TypeError with the path of the offending field. */
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { inspect } from 'node:util'
+import { decodeMessage } from '../../../adapters/socket.io/messages.ts'
 import { toJsonText } from '../../../lib/api/values/json.ts'
+import type { ValueEncoding } from '../../../lib/index.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
+import { reasonOf } from '../../support/outcomes.ts'
 
 class Private {
   #value = 1
@@ -80,5 +85,54 @@ describe('JSON encoding', () => {
     await using coord = await joinEnsemble({ valueEncoding: 'json' })
     await assert.rejects(coord.create('/a', new Map([['limit', 5]])), TypeError)
     assert.equal(await coord.exists('/a'), undefined)
+  })
+})
+
+describe('stored data that is not valid JSON', () => {
+  async function errorOf(text: string, valueEncoding: ValueEncoding): Promise<Error> {
+    await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
+    await coord.create('/a', text)
+    return await reasonOf(coord.namespace('/', { valueEncoding }).getData('/a'))
+  }
+
+  const mistakes = [
+    ['Zq7', /^Unexpected token.*is not valid JSON/],
+    [`{"host":"${'a'.repeat(50)}","password":Zq7,"database":"orders"}`, /^Unexpected token/],
+    ['["Zq7",]', /^Unexpected token/],
+    ['Zq7 in JSON at position 1', /^Unexpected token/],
+    ['{"Zq7":[', /^Unexpected end of JSON input/],
+    ['{"Zq7":5,}', /^Expected double-quoted property name.* position 9/],
+    ['12Zq7', /after JSON at position 2/],
+  ] as const
+  for (const encoding of ['json', 'cbor'] as const)
+    it(`is described but not quoted by the encoding ${encoding} @slow`, async () => {
+      for (const [text, description] of mistakes) {
+        const error = await errorOf(text, encoding)
+        assert.equal(Reflect.get(error, 'code'), 'COORD_BAD_DATA')
+        assert.ok(error.cause instanceof SyntaxError)
+        assert.match(error.cause.message, description)
+        assert.doesNotMatch(inspect(error), /Zq7|'Z'/)
+      }
+    })
+
+  it('is not quoted by the Socket.IO adapter', () => {
+    assert.throws(() => decodeMessage(Buffer.from('\0\0\0\x03Zq7')), { name: 'SyntaxError', message: /^(?!.*Zq7)/ })
+  })
+
+  it('is not printed if the error ends the process @slow', () => {
+    const values = new URL('../../../lib/api/values/values.ts', import.meta.url).href
+    const program = `import('${values}').then(({ codecOf }) => codecOf('json').decode(Buffer.from(process.argv[1])))`
+    const args = ['--import', 'tsx', '--eval', program, '{"password":"Zq7",}']
+    const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+    assert.match(stderr, /SyntaxError: Expected double-quoted/)
+    assert.doesNotMatch(stderr, /Zq7/)
+  })
+
+  it('keeps the error of a custom codec, even if the codec is named json', async () => {
+    const own = new SyntaxError('field "plan" is missing')
+    const decode = (): never => {
+      throw own
+    }
+    assert.equal((await errorOf('a', { name: 'json', encode: () => new Uint8Array(), decode })).cause, own)
   })
 })
