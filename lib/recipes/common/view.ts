@@ -28,6 +28,8 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   constructor(context: RecipeContext<V>, events?: readonly string[]) {
     super(events)
     this.context = context
+    // Keep the client's internals out of logs.
+    Object.defineProperty(this, 'context', { enumerable: false })
   }
 
   /**
