@@ -4,7 +4,7 @@ import { mkdirSync, renameSync } from 'node:fs'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { lastRelease, type Release, released, runReleased } from '../../released/build.ts'
-import { textOf } from '../../repo/docs/pages.ts'
+import { blocksOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { runCli } from '../adapters/run-cli.ts'
@@ -14,16 +14,6 @@ const backups = 'docs/operations/backups.md'
 const AsyncFunction = (async () => {}).constructor as new (
   ...source: string[]
 ) => (...args: unknown[]) => Promise<Coord>
-
-/** Returns the code blocks of a section, including those in its numbered steps. */
-function blocksOf(page: string, heading: string, language: string): string[] {
-  const section = textOf(page)
-    .split(/^##+ /m)
-    .find((text) => text.startsWith(`${heading}\n`))
-  const blocks = [...(section ?? '').matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'))]
-  assert.ok(blocks.length > 0, `${page} has no ${language} block below "${heading}"`)
-  return blocks.map(([, code = '']) => code.trim())
-}
 
 /** Three machines with a store each, and one shared folder for backups. */
 class Machines implements AsyncDisposable {

@@ -45,3 +45,13 @@ export function snippetOf(page: string, heading: string, index = 0): string {
   const blocks = [...(section ?? '').matchAll(/^```\w[^\n]*\n(.*?)^```$/gms)]
   return blocks[index]?.[1] ?? assert.fail(`${page} has no code block ${index} below "${heading}"`)
 }
+
+/** Returns the code blocks of a section, including those in its numbered steps. */
+export function blocksOf(page: string, heading: string, language: string): string[] {
+  const section = textOf(page)
+    .split(/^##+ /m)
+    .find((text) => text.startsWith(`${heading}\n`))
+  const blocks = [...(section ?? '').matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'))]
+  assert.ok(blocks.length > 0, `${page} has no ${language} block below "${heading}"`)
+  return blocks.map(([, code = '']) => code.trim())
+}
