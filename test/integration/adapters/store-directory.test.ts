@@ -86,6 +86,17 @@ describe('store directory protection', () => {
         await assert.rejects(tracked(kind.create(directory())).open(), { ...failed, message: /a writable volume/ })
       })
 
+      it("creates a private directory, but keeps the permissions of a group's volume", async function () {
+        if (!isLinux) this.skip()
+        const volume = folder.at('volume')
+        mkdirSync(volume)
+        fs.chmodSync(volume, 0o2775)
+        const umask = process.umask()
+        for (const path of [directory(), volume]) await written(kind.create(path))
+        const modes = [directory(), volume].map((path) => fs.statSync(path).mode & 0o7777)
+        assert.deepEqual([...modes, process.umask()], [0o700, 0o2775, umask])
+      })
+
       const logFiles = (): string[] => readdirSync(directory()).filter((name) => kind.logFile.test(name))
       const harms: Record<string, (directory: string, backup: string) => void> = {
         ...replacements,

@@ -178,6 +178,16 @@ describe('a topic', () => {
     assert.deepEqual(single, ['/rooms/a'])
   })
 
+  it('resumes a quiet topic after three days without a gap @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
+    const [coord] = ensemble.coords
+    const [from] = await ensemble.until(Promise.all(['1', '2', '3'].map((text) => coord.topic('/t').publish(text))))
+    await ensemble.skip(3 * 86_400_000)
+    const received = await ensemble.until(collect(coord, ['/t'], { from }))
+    await ensemble.advance(10)
+    assert.deepEqual(received, ['2', '3'])
+  })
+
   it('reports a gap when resuming from an offset older than the retained history, unless no message was missed', async () => {
     await using ensemble = await Ensemble.start({ limits: smallWindow })
     const { coord } = ensemble
