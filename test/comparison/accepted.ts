@@ -26,4 +26,20 @@ export const accepted: readonly Accepted[] = [
     scenariosMax: 1,
     reason: 'A job can catch the failure of a step that has exceeded the lowered attempts of its worker.',
   },
+  {
+    scenario: /^deploys \| closing during a retry \| in memory, after (0|500) ms$/,
+    key: 'steps',
+    before: 'book',
+    after: 'book,book,mail',
+    scenariosMax: 2,
+    reason: 'The only in-memory member runs a retry that is due within a second, because the job would be lost.',
+  },
+  {
+    scenario: /^deploys \| canStop beside a stalled store/,
+    key: 'another voter',
+    before: 'true',
+    after: 'false',
+    scenariosMax: 2,
+    reason: 'Writes would stop without that voter.',
+  },
 ]

@@ -91,4 +91,58 @@ function* changedAttempts(): Iterable<Scenario> {
       }
 }
 
-export const scenarios = (): Iterable<Scenario> => [...partitions(), ...editedSchedules(), ...changedAttempts()]
+function* closingDuringRetries(): Iterable<Scenario> {
+  for (const durable of [false, true])
+    for (const backoffMs of [0, 500, 5000])
+      yield {
+        name: `closing during a retry | ${durable ? 'with a store' : 'in memory'}, after ${backoffMs} ms`,
+        isSample: backoffMs === 0,
+        async run(api, { seed }) {
+          await using ensemble = await api.createTestEnsemble({ size: 1, seed, durable, valueEncoding: 'json' })
+          const [coord] = ensemble.coords
+          const steps: string[] = []
+          async function order(_order: unknown, run: JobRun): Promise<void> {
+            await run.step('book', async (step) => {
+              step.retryInMs = backoffMs
+              await ensemble.sleep(200)
+              if (steps.push('book') === 1) throw new Error('conflict')
+            })
+            await run.step('mail', () => steps.push('mail'))
+          }
+          const worker = await ensemble.until(coord.jobs('orders').work(order))
+          worker.on('failed', () => {})
+          await ensemble.until(coord.jobs('orders').submit(1))
+          await ensemble.advance(100)
+          await ensemble.until(coord.close({ timeoutMs: 20_000 }))
+          return { results: { steps: steps.join() } }
+        },
+      }
+}
+
+function* stopChecks(): Iterable<Scenario> {
+  for (const role of ['leader', 'follower'])
+    for (const [disk, syncMs] of Object.entries({ stalled: 1e10, recovered: 15_000 }))
+      yield {
+        name: `canStop beside a ${disk} store | ${role}`,
+        isSample: role === 'follower',
+        async run(api, { seed }) {
+          await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true })
+          const [sick, other] = ensemble.coords
+          await ensemble.until(other.transferLeadership((role === 'leader' ? sick : other).member.name))
+          await ensemble.advance(5000)
+          ensemble.slowDisk(sick, syncMs)
+          await ensemble.until(other.create('/one'))
+          await ensemble.advance(60_000)
+          const [itself, another] = await ensemble.until(Promise.all([sick.canStop(), other.canStop()]))
+          return { results: { 'that voter': `${itself}`, 'another voter': `${another}` } }
+        },
+      }
+}
+
+export const scenarios = (): Iterable<Scenario> => [
+  ...partitions(),
+  ...editedSchedules(),
+  ...changedAttempts(),
+  ...closingDuringRetries(),
+  ...stopChecks(),
+]
