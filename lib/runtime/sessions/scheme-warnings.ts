@@ -21,6 +21,8 @@ export function schemeWarnings(clock: Clock, warn: (message: string) => void): S
 /** An error may quote all of the credentials, the password of `user:password`, or an excerpt, as `JSON.parse` does. */
 function withoutCredentials(message: string, credentials: string): string {
   const password = credentials.slice(credentials.indexOf(':') + 1)
-  const text = printable(password.length < 3 ? message : message.replaceAll(password, '***'))
-  return text.replace(/[\p{L}\p{N}]{3,}/gu, (word) => (credentials.includes(word) ? '***' : word))
+  const forms = password.length < 3 ? [] : [password, encodeURIComponent(password)]
+  const text = printable(forms.reduce((rest, form) => rest.replaceAll(form, '***'), message))
+  // In a URL, a word can follow an escape such as %20.
+  return text.replace(/%[\dA-Fa-f]{2}|[\p{L}\p{N}]{3,}/gu, (word) => (credentials.includes(word) ? '***' : word))
 }

@@ -21,6 +21,7 @@ describe('authentication schemes', () => {
   for (const [what, credentials, fail, shown] of [
     ['an outage', 'ann:hunter2', () => assert.fail('ECONNREFUSED'), /ECONNREFUSED/],
     ['a quoted password', 'ann:h!u?n', (text: string) => assert.fail(`wrong: ${text.slice(4)}`), /wrong: \*+$/],
+    ['a URL', 'ann:correct horse/staple', (text: string) => assert.fail(encodeURI(text)), /: [*:%20/]+$/],
     ['a quoted excerpt', '{"password":hunter2hunter2hunter2}', JSON.parse, /^(?!.*hunter).*JSON/],
     ['a value without text', 'ann:hunter2', () => Promise.reject(Object.create(null) as Error), /no message/],
   ] as const)
