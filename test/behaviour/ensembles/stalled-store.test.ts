@@ -16,13 +16,13 @@ async function start({ spares = 0, ...options }: TestEnsembleOptions<number, 'vi
   const [follower, other] = ensemble.coords.filter((coord) => coord !== leader) as [Coord, Coord]
   const added: Coord[] = []
   while (added.length < spares) added.push(await ensemble.join({ name: `spare-${added.length}` }))
-  const [spare, secondSpare] = added as [Coord, Coord]
+  const [spare] = added as [Coord]
   const warnings: string[] = []
   for (const { member } of [...ensemble.coords, ...added])
     member.on('warning', (message, code) => code === 'COORD_WARN_STORE_STALLED' && warnings.push(message))
   await ensemble.advance(5000)
   return {
-    ...{ ensemble, leader, follower, other, spare, secondSpare, warnings },
+    ...{ ensemble, leader, follower, other, spare, warnings },
     /** Makes one write, whose sync takes `syncMs` on the disks of these members, and then waits. */
     async stall(coords: readonly Coord[], syncMs = forever, waitMs = 11_000): Promise<void> {
       for (const coord of coords) ensemble.slowDisk(coord, syncMs)
@@ -93,7 +93,7 @@ describe('the report of a stalled store @slow', () => {
         stage.ensemble[fault](stage.leader, 12_000)
         await stage.ensemble.advance(12_001)
       }
-      assert.deepEqual(stage.warnings, [])
+      assert.deepEqual([stage.warnings, stage.leader.explain().lagging], [[], []])
     })
 
   it('does not take a long installation of a snapshot for a stall', async () => {
@@ -158,28 +158,56 @@ describe('a requested change beside a stalled store @slow', () => {
     await using stage = await start({ spares: 1 })
     const { ensemble, leader, follower, other, spare } = stage
     await stage.stall([follower, spare])
-    const change = leader.reconfigure({ remove: namesOf(other) })
+    const change = leader.reconfigure({ add: namesOf(spare), remove: namesOf(other) })
     await assert.rejects(ensemble.until(change), { code: 'COORD_NEW_CONFIG_NO_QUORUM', message: named(follower) })
     await ensemble.until(other.create('/after'))
   })
 
   for (const role of ['leader', 'follower'] as const)
-    it(`gives the seat of the stalled ${role} to a spare whose store works`, async () => {
-      await using stage = await start({ spares: 2 })
-      const { ensemble, leader, follower, other, spare, secondSpare, [role]: sick } = stage
-      await stage.stall([sick, spare])
+    it(`gives the seat of the stalled ${role} to a spare`, async () => {
+      await using stage = await start({ spares: 1 })
+      const { ensemble, leader, follower, other, spare, [role]: sick } = stage
+      await stage.stall([sick])
       await ensemble.until(other.reconfigure({ add: [{ name: sick.member.name, role: 'observer' }] }))
-      assert.deepEqual(votersOf(other), namesOf(sick === leader ? follower : leader, other, secondSpare))
+      assert.deepEqual(votersOf(other), namesOf(sick === leader ? follower : leader, other, spare))
     })
 
-  it('promotes a member in place of the stalled voter', async () => {
-    await using stage = await start({ voters: 5, spares: 2 })
-    const { ensemble, leader, follower, other, spare, secondSpare } = stage
-    const late = await ensemble.join({ name: 'late' })
-    await stage.stall([spare])
-    await ensemble.until(leader.reconfigure({ add: ['late'] }))
-    assert.deepEqual(votersOf(leader), namesOf(leader, follower, other, secondSpare, late))
+  it('is rejected if the current voters cannot commit it', async () => {
+    await using stage = await start({ spares: 2 })
+    await stage.stall([stage.follower, stage.other])
+    const change = stage.leader.reconfigure({ remove: namesOf(stage.follower, stage.other) })
+    await assert.rejects(stage.ensemble.until(change), { message: named(stage.other) })
   })
+
+  it('keeps a stalled leader and its lock if the other new voters are a quorum', async () => {
+    await using stage = await start({ size: 5, voters: 5 })
+    const lock = await stage.ensemble.until(stage.leader.lock('/lock'))
+    await stage.stall([stage.leader])
+    await stage.ensemble.until(stage.other.reconfigure({ voters: 3 }))
+    await stage.ensemble.advance(30_000)
+    assert.deepEqual([stage.leader.member.role, lock.held], ['leader', true])
+  })
+
+  it('does not make an in-memory member the only voter because of a brief stall', async () => {
+    await using stage = await start({ durable: [true, false, false] })
+    const [durable, leaving] = stage.ensemble.coords as [Coord, Coord]
+    await stage.ensemble.until(durable.transferLeadership(durable.member.name))
+    await stage.ensemble.advance(5000)
+    await stage.stall([durable], 12_000)
+    await assert.rejects(stage.ensemble.until(leaving.reconfigure({ voters: 1 })), { message: named(durable) })
+    await stage.ensemble.until(leaving.leave())
+    assert.deepEqual(votersOf(durable), namesOf(durable))
+  })
+
+  for (const spares of [1, 2])
+    it(`does not give the seat of a leaving member to a second stalled store, with ${spares} spares`, async () => {
+      await using stage = await start({ spares })
+      await stage.stall([stage.follower, stage.spare])
+      await stage.ensemble.until(stage.other.leave())
+      await stage.ensemble.advance(30_000)
+      await stage.ensemble.until(stage.leader.create('/after'))
+      assert.equal(votersOf(stage.leader).length, spares === 1 ? 1 : 3)
+    })
 
   for (const spares of [0, 1])
     for (const [sick, leaving, writing] of [

@@ -72,6 +72,12 @@ describe('a stalled store', () => {
       assert.equal(said.code, code, command)
     }
     assert.deepEqual([await earlier.canStop(), await leader.canStop()], [false, true])
+
+    // The stalled member cannot follow a new leader, so that leader must answer for it.
+    await follower.transferLeadership('member-2')
+    await Promise.all([follower.sync(), earlier.sync()])
+    const { text } = await runCli(['can-stop', 'member-1', '--peers', follower.member.address], {}, false)
+    assert.deepEqual([leader.explain().serving, text.slice(0, 3)], [false, 'yes'])
   })
 
   test('is reported through share and thread, and status says that it blocks writes', async (world) => {
