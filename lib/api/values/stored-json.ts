@@ -1,8 +1,9 @@
 /** Parses stored JSON. The data may be a secret, and errors end up in logs, so no error quotes it. */
 
-/** The messages of V8 and JavaScriptCore that describe a mistake without quoting the text. */
+/** The messages of V8 and JavaScriptCore that describe a mistake without quoting a value. */
 const safeMessages = [
   /^Unexpected end of JSON input$/,
+  /^"(?:undefined|NaN|\[object Object\])" is not valid JSON$/,
   /^[^"]* (?:in|after) JSON at position \d+(?: \(line \d+ column \d+\))?$/,
   /^JSON Parse error: (?:Expected|Invalid number|Property name|Unable to parse|Unexpected EOF|Unterminated)[^"]*$/,
 ]

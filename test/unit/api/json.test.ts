@@ -102,6 +102,7 @@ describe('stored data that is not valid JSON', () => {
     ['Zq7 in JSON at position 1', /^Unexpected token/],
     ['{"Zq7":[', /^Unexpected end of JSON input/],
     ['{"Zq7":5,}', /^Expected double-quoted property name.* position 9/],
+    ['[object Object]', /^"\[object Object\]" is not valid JSON/],
     ['12Zq7', /after JSON at position 2/],
   ] as const
   for (const encoding of ['json', 'cbor'] as const)
