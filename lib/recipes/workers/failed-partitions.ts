@@ -1,8 +1,9 @@
 /**
- * Decides how long a partition that has failed permanently counts as load of the worker of its last attempt. It counts
- * until that worker has kept another partition running for a while, which shows that the failed one was at fault.
+ * Decides how long a partition counts as load of the worker that has failed it, during its backoffs and after its last
+ * attempt. It counts until that worker has kept another partition running for a while, which shows that the failed one
+ * was at fault.
  */
-import type { Assignment, Failure, WorkersState } from './workers-tree.ts'
+import type { Assignment, WorkersState } from './workers-tree.ts'
 
 /**
  * How long the other partition must run. A broken worker may fail slowly, so the duration of the failed attempt is added
@@ -11,8 +12,9 @@ import type { Assignment, Failure, WorkersState } from './workers-tree.ts'
 const proofMs = { min: 30_000, max: 300_000 } as const
 
 interface Suspect {
-  /** The failures that count against the worker, each with the time at which this master first saw it. */
-  readonly failures: Map<Failure, { readonly task: string; readonly at: number }>
+  /** The tasks that count against the worker, in the order in which this master first saw them fail there. */
+  readonly tasks: Map<string, { readonly at: number; readonly ranMs: number }>
+  hasRunLong?: boolean
   /** The run that may clear the worker, and the time since which it has been observed. */
   run?: { readonly token: bigint; readonly since: number }
 }
@@ -22,20 +24,35 @@ export class FailedPartitions {
   nextAt: number | undefined
   readonly #state: WorkersState
   readonly #suspects = new Map<string, Suspect>()
-  readonly #cleared = new WeakSet<Failure>()
+  /** The worker on which each task keeps failing, even if the task no longer counts against it. */
+  readonly #workers = new Map<string, string>()
 
   constructor(state: WorkersState) {
     this.#state = state
   }
 
-  /** Starts to track a task's permanent failure, if it has one. Returns the worker against which it counts. */
-  track(task: string, now: number): string | undefined {
-    const failure = this.#state.failed.get(task)
-    if (failure?.worker === undefined || this.#cleared.has(failure)) return undefined
-    const suspect: Suspect = this.#suspects.get(failure.worker) ?? { failures: new Map() }
-    this.#suspects.set(failure.worker, suspect)
-    if (!suspect.failures.has(failure)) suspect.failures.set(failure, { task, at: now })
-    return failure.worker
+  /** Notes that a task's latest attempt has failed after `ranMs`. Returns the worker if the task counts against it. */
+  track(task: string, worker: string, ranMs: number, now: number): string | undefined {
+    // A failure after a long run is a new one, which an earlier proof does not excuse.
+    if (this.#workers.get(task) !== worker || ranMs >= proofMs.min) {
+      this.forget(task)
+      this.#workers.set(task, worker)
+      const suspect: Suspect = this.#suspects.get(worker) ?? { tasks: new Map() }
+      this.#suspects.set(worker, suspect)
+      suspect.tasks.set(task, { at: now, ranMs })
+      suspect.hasRunLong ||= ranMs >= proofMs.max
+    }
+    return this.#suspects.get(worker)?.tasks.has(task) === true ? worker : undefined
+  }
+
+  /** Whether the worker had run one of its failed partitions for a long time, unlike a broken canary. */
+  hasRunLong(worker: string): boolean {
+    return this.#suspects.get(worker)?.hasRunLong === true
+  }
+
+  forget(task: string): void {
+    this.#suspects.get(this.#workers.get(task) ?? '')?.tasks.delete(task)
+    this.#workers.delete(task)
   }
 
   /** Returns the tasks that have stopped counting against their workers since the last call. */
@@ -43,22 +60,20 @@ export class FailedPartitions {
     const cleared: string[] = []
     this.nextAt = undefined
     for (const [worker, suspect] of this.#suspects) {
+      if (suspect.tasks.size === 0 || !this.#state.workers.has(worker)) this.#suspects.delete(worker)
       const run = this.#steadiestRunOf(worker)
-      if (run !== undefined && run.token !== suspect.run?.token) suspect.run = { token: run.token, since: now }
-      for (const [failure, { task, at }] of suspect.failures) {
-        if (this.#state.failed.get(task) !== failure) suspect.failures.delete(failure)
-        else if (run !== undefined) {
-          const ms = run.failures > 0 ? proofMs.max : Math.min(proofMs.min + (failure.ranMs ?? 0), proofMs.max)
-          const dueAt = Math.max(at, suspect.run?.since ?? now) + ms
-          if (dueAt > now) this.nextAt = Math.min(dueAt, this.nextAt ?? dueAt)
-          else {
-            suspect.failures.delete(failure)
-            this.#cleared.add(failure)
-            cleared.push(task)
-          }
+      if (run === undefined) continue
+      if (run.token !== suspect.run?.token) suspect.run = { token: run.token, since: now }
+      for (const [task, { at, ranMs }] of suspect.tasks) {
+        const ms = run.failures > 0 ? proofMs.max : Math.min(proofMs.min + ranMs, proofMs.max)
+        const dueAt = Math.max(at, suspect.run.since) + ms
+        if (dueAt > now) {
+          this.nextAt = Math.min(dueAt, this.nextAt ?? dueAt)
+          break
         }
+        suspect.tasks.delete(task)
+        cleared.push(task)
       }
-      if (suspect.failures.size === 0 || !this.#state.workers.has(worker)) this.#suspects.delete(worker)
     }
     return cleared
   }

@@ -1,6 +1,6 @@
 /** A broken worker costs at most its share of the partitions, and bad partitions cost a healthy worker nothing. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { metrics, type NumberMetric } from '../../../../adapters/metrics/definitions.ts'
 import type { TaskRun, Worker, WorkersOptions } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
@@ -13,24 +13,27 @@ interface Process {
 
 const broken: Process = { failsAfterMs: () => 0 }
 
-async function createFleet(options: WorkersOptions = {}, isBad = (_shard: number): boolean => false) {
+async function createFleet(options: WorkersOptions = {}, isBad = (_shard: number, _worker: string): boolean => false) {
   const ensemble = await createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json' })
   const shards = ensemble.coords[0].workers<number>('/shards', { attempts: 3, ...options })
   const counts = { running: 0, badRuns: 0, workers: 0 }
   const harmed = new Set<number>()
+  const changes = new EventEmitter().setMaxListeners(0)
   async function start({ capacity = 30, failsAfterMs }: Process = {}): Promise<Worker<number>> {
+    const name = `worker-${++counts.workers}`
     const read = async (shard: number, { signal }: TaskRun): Promise<void> => {
-      if (isBad(shard)) throw new Error(`corrupt shard, run ${++counts.badRuns}`)
+      if (isBad(shard, name)) throw new Error(`corrupt shard, run ${++counts.badRuns}`)
       if (failsAfterMs !== undefined) {
         harmed.add(shard)
         await Promise.race([ensemble.sleep(failsAfterMs(shard)), once(signal, 'abort')])
         throw new Error('no database')
       }
       counts.running += 1
-      await once(signal, 'abort')
+      while (!signal.aborted && !isBad(shard, name)) await once(changes, 'change', { signal }).catch(() => {})
       counts.running -= 1
+      if (!signal.aborted) throw new Error('the shard has become corrupt')
     }
-    const starting = shards.work(read, { capacity, name: `worker-${++counts.workers}` })
+    const starting = shards.work(read, { capacity, name })
     return await ensemble.until(starting.then((worker) => worker.on('failed', () => {})))
   }
   async function partition(length: number): Promise<void> {
@@ -50,10 +53,16 @@ async function createFleet(options: WorkersOptions = {}, isBad = (_shard: number
     start,
     partition,
     replace,
+    /** Fails the running shards that have become bad, and waits. */
+    async recheck(waitMs: number): Promise<void> {
+      changes.emit('change')
+      await ensemble.advance(waitMs)
+    },
     [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose](),
   }
 }
 
+const shardsOf = ({ tasks }: Worker<number>): number[] => tasks.map((id) => Number(/\d+$/.exec(id)))
 const sharesOf = (...workers: readonly Worker<number>[]): number[] => workers.map(({ tasks }) => tasks.length)
 
 describe('a broken worker of partitions @slow', () => {
@@ -100,6 +109,20 @@ describe('a broken worker of partitions @slow', () => {
       for (let count = 0; count < 9; count += 1) healthy.push(await fleet.replace(healthy.shift() as Worker<number>))
       assert.ok(fleet.counts.running >= 9, `${fleet.counts.running} partitions run`)
     })
+
+  it('fails only its share if it breaks long after an outage of all workers', async () => {
+    let isDown = (_worker: string): boolean => false
+    await using fleet = await createFleet({ attempts: 10 }, (_shard, worker) => isDown(worker))
+    for (let count = 0; count < 4; count += 1) await fleet.start()
+    await fleet.partition(12)
+    isDown = () => true
+    await fleet.recheck(10)
+    isDown = () => false
+    await fleet.ensemble.advance(400_000)
+    isDown = (worker) => worker === 'worker-4'
+    await fleet.recheck(400_000)
+    assert.equal(fleet.counts.running, 9)
+  })
 
   it('shows in a metric until its partitions are retried', async () => {
     await using fleet = await createFleet()
@@ -156,6 +179,45 @@ describe('a healthy worker with bad partitions @slow', () => {
       await fleet.ensemble.advance(35_000)
       assert.deepEqual(sharesOf(first, second), [6, 6])
     })
+
+  for (const firstBad of [1, 3])
+    it(`regains its share while the odd partitions from ${firstBad} are retried without end`, async () => {
+      await using fleet = await createFleet({ attempts: 1e6 }, (shard) => shard >= firstBad && shard % 2 === 1)
+      const workers = [await fleet.start(), await fleet.start()]
+      await fleet.partition(12)
+      await fleet.ensemble.advance(200_000)
+      assert.equal(Math.min(...sharesOf(...workers)), 3)
+    })
+
+  for (const hadOutage of [false, true])
+    it(`regains its share if those that it took over long ago turn bad (earlier outage: ${hadOutage})`, async () => {
+      let bad: readonly number[] = []
+      await using fleet = await createFleet({ attempts: 10 }, (shard) => bad.includes(shard))
+      const first = await fleet.start()
+      await fleet.partition(8)
+      if (hadOutage) bad = shardsOf(first)
+      await fleet.recheck(10)
+      bad = []
+      await fleet.ensemble.advance(60_000)
+      const second = await fleet.start()
+      await fleet.ensemble.advance(310_000)
+      bad = shardsOf(second)
+      await fleet.recheck(500_000)
+      assert.deepEqual(sharesOf(first, second), [2, 2])
+    })
+
+  it('rescues a partition that fails only on another worker', async () => {
+    let [everywhere, onSecond] = [-1, -1]
+    const isBad = (shard: number, name: string) => shard === everywhere || (shard === onSecond && name === 'worker-2')
+    await using fleet = await createFleet({ attempts: 10 }, isBad)
+    const [first, second] = [await fleet.start(), await fleet.start()]
+    await fleet.partition(8)
+    everywhere = Number(shardsOf(first)[0])
+    await fleet.recheck(10_000)
+    onSecond = Number(shardsOf(second)[0])
+    await fleet.recheck(5000)
+    assert.equal(fleet.counts.running, 7)
+  })
 
   it('takes a partition for which no other worker has room', async () => {
     await using fleet = await createFleet({ attempts: 1 }, (shard) => shard === 0)
