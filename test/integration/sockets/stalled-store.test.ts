@@ -17,7 +17,7 @@ const patient = { timing: { syncLimitMs: 60_000 }, sessionTimeoutMs: 120_000 }
 
 /** Holds the commits of a store back until the result is disposed of. */
 function hang(storage: FileStorage): Disposable {
-  const { commit } = storage
+  const commit = Reflect.get(storage, 'commit')
   const held: (() => void)[] = []
   const method = mock.method(storage, 'commit', async function (this: FileStorage, change: StorageChange) {
     await new Promise<void>((resolve) => held.push(resolve))

@@ -31,7 +31,9 @@ export function stalls(seed: number): Plan {
 
 const coordOf = ({ coord }: Machine): Coord<unknown> => coord as Coord<unknown>
 const votersOf = (machine: Machine): string =>
-  `${coordOf(machine).member.members.flatMap(({ name, voter }) => (voter ? name : []))}`
+  coordOf(machine)
+    .member.members.flatMap(({ name, voter }) => (voter ? name : []))
+    .join()
 const write = (machine: Machine): Promise<boolean> =>
   coordOf(machine)
     .create('/stalls-', undefined, { mode: 'persistent-sequential' })
@@ -46,7 +48,7 @@ export async function checkStalls(world: World, machines: readonly Machine[]): P
   const writer = random.pick(machines)
   const before = votersOf(writer)
   const stalled = new Set(Array.from({ length: random.pick([1, 1, 2, 3]) }, () => random.pick(machines)))
-  const label = `beside the stalled disks of ${[...stalled].map(({ name }) => name)}`
+  const label = `beside the stalled disks of ${[...stalled].map(({ name }) => name).join()}`
 
   const writeChance = random.pick([0, 0.2, 1])
   for (const syncMs of [random.between(seatFailedMs, 3 * seatFailedMs), forever]) {
