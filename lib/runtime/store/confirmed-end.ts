@@ -2,7 +2,7 @@
 import type { StorageChange, StoredState } from '../../ports/storage.ts'
 
 export const lostCommitsText: string =
-  'the store has lost commits that it had confirmed, as after a failover to an asynchronous standby. If other stores have lost them too, acknowledged writes are gone and a lock can have two holders: restart all members, and make the database keep every commit'
+  'the store has lost commits that it had confirmed, as after a failover to an asynchronous standby. If most voters report this, acknowledged writes are gone, calls can time out, and a lock can have two holders. Then stop all members and their clients before you start any again'
 
 export class ConfirmedEnd {
   #zxid = 0n
