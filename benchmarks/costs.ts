@@ -10,7 +10,7 @@ import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { WebSocket } from 'ws'
 import { subprotocol } from '../adapters/clients/web-socket.ts'
-import { decodeValue, encodeValue } from '../lib/remote/protocol/value-bytes.ts'
+import { valueFromBytes, valueToBytes } from '../lib/remote/protocol/value-bytes.ts'
 import { Blocks } from './growth/measure.ts'
 import { endProcess, watched } from './processes.ts'
 
@@ -106,7 +106,7 @@ class Rogue {
       once(this.#socket, 'message'),
       once(this.#socket, 'close').then(() => undefined),
     ])
-    return answer && decodeValue(answer[0])
+    return answer && valueFromBytes(answer[0])
   }
 
   /** Resolves when the send buffer is empty. */
@@ -119,7 +119,7 @@ class Rogue {
   }
 
   #send(message: object): void {
-    if (this.isOpen) this.#socket.send(encodeValue(message))
+    if (this.isOpen) this.#socket.send(valueToBytes(message))
   }
 }
 

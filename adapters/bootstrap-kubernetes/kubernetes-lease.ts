@@ -99,7 +99,7 @@ function inClusterServer(): string {
   return `https://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-const textOf = (lease: Lease | undefined): string | undefined => lease?.metadata.annotations?.[annotation]
+const annotationOf = (lease: Lease | undefined): string | undefined => lease?.metadata.annotations?.[annotation]
 
 class KubernetesLease implements BootstrapLease {
   readonly description: string
@@ -119,13 +119,13 @@ class KubernetesLease implements BootstrapLease {
   }
 
   async read(signal: AbortSignal): Promise<string | undefined> {
-    return textOf(await this.#get(signal))
+    return annotationOf(await this.#get(signal))
   }
 
   async replace(expected: string | undefined, next: string, signal: AbortSignal): Promise<boolean> {
     const cached = this.#cached
-    let lease = cached !== undefined && textOf(cached) === expected ? cached : await this.#get(signal)
-    for (let attempt = 1; textOf(lease) === expected; attempt += 1) {
+    let lease = cached !== undefined && annotationOf(cached) === expected ? cached : await this.#get(signal)
+    for (let attempt = 1; annotationOf(lease) === expected; attempt += 1) {
       if (attempt > writeAttemptsMax)
         throw new Error(
           `another client keeps modifying ${this.description}: do not manage this Lease with Helm or a GitOps tool`,
@@ -142,7 +142,7 @@ class KubernetesLease implements BootstrapLease {
     const response = await this.#api.call('GET', `${this.#collection}/${this.#name}`, undefined, signal)
     const lease = isLeaseMissing(response) ? undefined : this.#leaseIn(response, 'get')
     const holder = lease?.spec?.holderIdentity
-    if (holder && textOf(lease) === undefined)
+    if (holder && annotationOf(lease) === undefined)
       throw new Error(
         `${this.description} belongs to another leader election, and is held by ${printable(holder)}: pass a different name to kubernetesLease`,
       )

@@ -20,7 +20,7 @@ const block = /^-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[ \t]*$[^-]*^-----
  */
 export function parseCertificates(name: string, pem: unknown): X509Certificate[] {
   if (Array.isArray(pem)) return pem.flatMap((part) => parseCertificates(name, part))
-  const text = textOf(name, pem)
+  const text = pemText(name, pem)
   const blocks = text.match(block) ?? []
   if (blocks.length === 0 || blocks.length !== text.match(marker)?.length)
     throw new TypeError(`${name} is not a PEM certificate: ${diagnose(text)}`)
@@ -40,7 +40,7 @@ export function requireReadableTls(tls: SecureContextOptions, names: TlsNames = 
   try {
     createSecureContext({ key, passphrase })
   } catch (cause) {
-    const text = Array.isArray(key) ? '' : textOf(names.key, key)
+    const text = Array.isArray(key) ? '' : pemText(names.key, key)
     const isPem = /^-----BEGIN [A-Z ]*PRIVATE KEY-----$/m.test(text)
     const reason = text.includes('ENCRYPTED') ? 'it is encrypted' : isPem ? messageOf(cause) : diagnose(text)
     throw new TypeError(`${names.key} is not a usable PEM private key: ${reason}`, { cause })
@@ -54,7 +54,7 @@ export function requireReadableTls(tls: SecureContextOptions, names: TlsNames = 
 }
 
 /** Converts a PEM option to a string and strips a UTF-8 byte order mark, as OpenSSL does. */
-function textOf(name: string, pem: unknown): string {
+function pemText(name: string, pem: unknown): string {
   if (typeof pem === 'string') return pem.replace(/^\uFEFF/, '')
   if (ArrayBuffer.isView(pem))
     return new TextDecoder().decode(new Uint8Array(pem.buffer, pem.byteOffset, pem.byteLength))

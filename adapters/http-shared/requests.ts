@@ -6,7 +6,7 @@
  * (local-credential.ts).
  */
 import type { IncomingMessage } from 'node:http'
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 
 /** The parts of a request that are used to classify its sender. */
 export interface Sent extends Pick<IncomingMessage, 'headers'> {
@@ -98,3 +98,9 @@ function isRebound(request: Sent): boolean {
   const port = Number(/:(\d+)$/.exec(host)?.[1] ?? (encrypted === true ? 443 : 80))
   return port === localPort
 }
+
+/**
+ * Returns the peer's IP address, converting an IPv4-mapped IPv6 address to plain IPv4. Returns 'unknown' if Node has
+ * already discarded the address, as happens after a rejected certificate.
+ */
+export const remoteAddressOf = (socket: Socket): string => (socket.remoteAddress ?? 'unknown').replace(/^::ffff:/, '')

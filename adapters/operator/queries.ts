@@ -61,20 +61,23 @@ const queryHandlers: Readonly<Record<string, QueryHandler>> = {
   }),
   stops: ({ callOperator }) => stopsOf(callOperator),
   job: (backend, query) =>
-    backend.callOperator('job', textOf(query, 'name'), textOf(query, 'id'), shownOf(backend, valueLength)),
+    backend.callOperator('job', requiredText(query, 'name'), requiredText(query, 'id'), shownOf(backend, valueLength)),
   events: ({ callOperator }, query) => callOperator('events', { after: numberOf(query, 'after', 0) }),
   // Omit the znode's data, because the dashboard polls this query. The dashboard fetches the data separately when the
   // znode changes.
   node: async ({ callOperator }, query) =>
-    withoutHashes(await callOperator('node', textOf(query, 'path'), { data: false })),
+    withoutHashes(await callOperator('node', requiredText(query, 'path'), { data: false })),
   // A znode's history includes its previous data, so reject this query if the dashboard is configured to hide znode
   // data.
   history: async ({ callOperator, values }, query) => {
     requireValues(values)
-    return callOperator('history', textOf(query, 'path'))
+    return callOperator('history', requiredText(query, 'path'))
   },
   children: ({ callOperator }, query) =>
-    callOperator('children', textOf(query, 'path'), { after: query.get('after') ?? undefined, limit: limitOf(query) }),
+    callOperator('children', requiredText(query, 'path'), {
+      after: query.get('after') ?? undefined,
+      limit: limitOf(query),
+    }),
 }
 
 /** The queries that scan the whole tree or all sessions. Their results are cached. */
@@ -93,7 +96,7 @@ const walks: Readonly<Record<string, Walk>> = {
       ? backend.callOperator('jobs')
       : backend.callOperator('jobsNamed', name, { ...partOf(query), ...shownOf(backend, shortLength) })
   },
-  usage: ({ callOperator }, query) => callOperator('usage', textOf(query, 'path'), { limit: limitOf(query) }),
+  usage: ({ callOperator }, query) => callOperator('usage', requiredText(query, 'path'), { limit: limitOf(query) }),
   changes: ({ callOperator }) => callOperator('recentChanges'),
 }
 
@@ -113,7 +116,7 @@ export async function handleQuery(
 /** Returns a node's data as raw bytes, because encoding a large value as JSON is slow. */
 export async function dataOf({ callOperator, values }: PageBackend, query: URLSearchParams): Promise<NodeValue> {
   requireValues(values)
-  return callOperator('value', textOf(query, 'path'))
+  return callOperator('value', requiredText(query, 'path'))
 }
 
 /** Removes the metadata from every service instance. Used when the dashboard is configured to hide application data. */
@@ -135,7 +138,7 @@ async function stopsOf(callOperator: OperatorCall): Promise<readonly StopVerdict
   return Promise.all(members.map(({ name }) => callOperator('mayStop', name)))
 }
 
-function textOf(query: URLSearchParams, name: string): string {
+function requiredText(query: URLSearchParams, name: string): string {
   const text = query.get(name)
   if (text === null) throw new HttpError(400, `missing query parameter ${name}`)
   return text

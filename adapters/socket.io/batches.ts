@@ -39,10 +39,12 @@ export interface Batch extends BatchHeader {
 }
 
 /** The space that a fragment occupies in a batch. */
-export const sizeOf = ({ bytes }: Fragment): number => lengthBytes + bytes.length
+export const fragmentSize = ({ bytes }: Fragment): number => lengthBytes + bytes.length
 
 export function encodeBatch(batch: Batch): Buffer {
-  const encoded = Buffer.allocUnsafe(batch.fragments.reduce((sum, fragment) => sum + sizeOf(fragment), headerBytes))
+  const encoded = Buffer.allocUnsafe(
+    batch.fragments.reduce((sum, fragment) => sum + fragmentSize(fragment), headerBytes),
+  )
   encoded.writeUInt8(formatVersion, 0)
   encoded.writeUInt8(Number(batch.followsLoss), 1)
   encoded.write(batch.sender, 2, 'latin1')

@@ -89,7 +89,7 @@ type Attachment = readonly [path: Path, kind: 'binary' | 'date', value: number]
 
 const lengthBytes = 4
 
-function bytesOf(value: object): Uint8Array | undefined {
+function bytesIfBinary(value: object): Uint8Array | undefined {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
   return isAnyArrayBuffer(value) ? new Uint8Array(value) : undefined
 }
@@ -110,7 +110,7 @@ export function encodeMessage(message: Message): Buffer {
     return detached
   }
   const detach = (value: object, callsToJson: boolean): unknown => {
-    const bytes = bytesOf(value)
+    const bytes = bytesIfBinary(value)
     if (bytes !== undefined) {
       attachments.push([[...path], 'binary', bytes.length])
       binaries.push(bytes)

@@ -15,7 +15,7 @@ import { isTransient } from '../../lib/recipes/common/failures.ts'
 import { hasEnded } from '../../lib/recipes/common/lifetime.ts'
 import { backOff } from '../../lib/recipes/common/waiting.ts'
 import { emitWarning } from '../../lib/system/warnings.ts'
-import { encodeBatch, type Fragment, sizeOf } from './batches.ts'
+import { encodeBatch, type Fragment, fragmentSize } from './batches.ts'
 
 const batchBytesMax = dataBytesMax / 2
 /** The approximate memory overhead of a buffered message, which counts towards the buffer limits. */
@@ -181,7 +181,7 @@ export class Outbox {
         bytes: message.subarray(this.#continuesAt, this.#continuesAt + space),
       }
       fragments.push(fragment)
-      space -= sizeOf(fragment)
+      space -= fragmentSize(fragment)
       this.#continuesAt += fragment.bytes.length
       if (this.#continuesAt === message.length) this.#removeOldest()
     }

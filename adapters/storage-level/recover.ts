@@ -143,14 +143,14 @@ const encodings: Encodings = { keyEncoding: 'utf8', valueEncoding: 'view' }
 
 async function readOne(db: Level, key: string, kind: Kind): Promise<Frame | undefined> {
   const stored = await db.get(key, encodings)
-  return stored === undefined ? undefined : decodeFrame(key, kind, ownBytes(db, stored as Uint8Array))
+  return stored === undefined ? undefined : decodeFrame(key, kind, copyIfInMemory(db, stored as Uint8Array))
 }
 
 /**
  * Returns bytes that the caller may modify safely. An in-memory database returns its internal buffers, so its results
  * are copied.
  */
-function ownBytes({ supports }: Level, stored: Uint8Array): Uint8Array {
+function copyIfInMemory({ supports }: Level, stored: Uint8Array): Uint8Array {
   return supports.permanence === true ? stored : new Uint8Array(stored)
 }
 
@@ -167,7 +167,8 @@ async function readRange(db: Level, prefix: string, kind: Kind): Promise<KeyedFr
       // Prefetch the next batch while verifying this batch. If verification throws, the prefetched result is ignored.
       coming = iterator.nextv(entriesAtOnce)
       coming.catch(() => {})
-      for (const [key, stored] of entries) frames.push({ key, frame: decodeFrame(key, kind, ownBytes(db, stored)) })
+      for (const [key, stored] of entries)
+        frames.push({ key, frame: decodeFrame(key, kind, copyIfInMemory(db, stored)) })
     }
   } finally {
     await iterator.close()

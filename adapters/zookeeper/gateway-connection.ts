@@ -21,6 +21,7 @@ import type { Timer } from '../../lib/ports/clock.ts'
 import type { Hosting } from '../../lib/ports/hosting.ts'
 import type { CallResult, Identity, SessionItem, SessionLink, WatchEvent } from '../../lib/ports/session-link.ts'
 import { memoryOf } from '../../lib/remote/server/member-memory.ts'
+import { remoteAddressOf } from '../http-shared/requests.ts'
 import { configurationNode, type KnownServers } from './configuration-node.ts'
 import { FrameReader, FrameWriter, frame } from './framing.ts'
 import { JuteReader, type JuteWriter, MarshallingError } from './jute.ts'
@@ -123,11 +124,6 @@ const checkMs = 250
  */
 const unwatchedMsMax = 2000
 
-/** Returns the client's IP address, converting an IPv4-mapped IPv6 address to plain IPv4. */
-export function addressOf(socket: Socket): string {
-  return (socket.remoteAddress ?? 'unknown').replace(/^::ffff:/, '')
-}
-
 /**
  * Packets larger than this many bytes count as expensive when the gateway decides whether to yield to the event loop.
  */
@@ -196,7 +192,7 @@ export class GatewayConnection {
       this.#onItem(item)
       return true
     })
-    this.remoteAddress = addressOf(socket)
+    this.remoteAddress = remoteAddressOf(socket)
     socket.setNoDelay(true)
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     socket.on('drain', () => {

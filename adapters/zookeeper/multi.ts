@@ -69,7 +69,7 @@ export type WireResult = {
 }[keyof typeof results]
 
 /** Returns the key of `table` that corresponds to an opcode. Throws if there is none. */
-function nameOf<T extends object>(table: T, opcode: number): keyof T & keyof typeof opcodes {
+function opcodeNameIn<T extends object>(table: T, opcode: number): keyof T & keyof typeof opcodes {
   const names = Object.keys(table) as (keyof T & keyof typeof opcodes)[]
   const name = names.find((candidate) => opcodes[candidate] === opcode)
   if (name === undefined) throw new MarshallingError(`unsupported operation type ${opcode} in a multi`)
@@ -102,7 +102,7 @@ function items<T extends { readonly type: keyof typeof opcodes }>(
 
 export const multiRequest: Schema<readonly WireOperation[]> = items<WireOperation>(
   (reader, opcode) => {
-    const type = nameOf(requests, opcode)
+    const type = opcodeNameIn(requests, opcode)
     return { type, request: requests[type].read(reader) } as WireOperation
   },
   (writer, { type, request }) => requests[type].write(writer, request as never),
@@ -111,7 +111,7 @@ export const multiRequest: Schema<readonly WireOperation[]> = items<WireOperatio
 
 /** Maps an opcode to its result type. `createContainer` and `createTTL` have the same result as `create2`. */
 const typeOfResult = (opcode: number): keyof typeof results =>
-  opcode === opcodes.createContainer || opcode === opcodes.createTTL ? 'create2' : nameOf(results, opcode)
+  opcode === opcodes.createContainer || opcode === opcodes.createTTL ? 'create2' : opcodeNameIn(results, opcode)
 
 export const multiResponse: Schema<readonly WireResult[]> = items<WireResult>(
   (reader, opcode) => {

@@ -1,6 +1,6 @@
 /** Scaling cases for the most expensive requests of a client that respects only the message size limit. */
 import type { CallResult } from '../../lib/ports/session-link.ts'
-import { encodeValue } from '../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../lib/remote/protocol/value-bytes.ts'
 import { HandClient } from '../../test/unit/remote/hand-client.ts'
 import type { Case } from './case.ts'
 
@@ -83,7 +83,7 @@ export const hostile: readonly Case[] = [
     size: 4_000_000,
     prepare: async (_coord, count, placed) => {
       const client = await greeted(placed.coord)
-      const name = encodeValue('x')
+      const name = valueToBytes('x')
       const head = Buffer.from([0x9a, 0, 0, 0, 0])
       head.writeUInt32BE(count, 1)
       const frame = Buffer.concat([Buffer.from([0xa1]), name, head, Buffer.alloc(count)])

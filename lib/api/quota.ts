@@ -42,8 +42,8 @@ const limitNames: readonly (keyof QuotaLimits)[] = ['count', 'bytes', 'hardCount
 export function getQuota(nodes: Pick<QuotaNodes, 'read'>, path: string): Promise<Quota | undefined> {
   return nodes.read([limitsPathOf(path), statsPathOf(path)], ([limits, stats]) => {
     if (limits === undefined) return undefined
-    const used = parseLimits(textOf(stats))
-    return { ...parseLimits(textOf(limits)), used: { count: used.count ?? 0, bytes: used.bytes ?? 0 } }
+    const used = parseLimits(quotaNodeText(stats))
+    return { ...parseLimits(quotaNodeText(limits)), used: { count: used.count ?? 0, bytes: used.bytes ?? 0 } }
   })
 }
 
@@ -90,6 +90,6 @@ function checkLimits(path: string, limits: unknown): void {
     throw new TypeError('a quota needs at least one limit: use deleteQuota to remove a quota')
 }
 
-function textOf(data: Uint8Array | undefined): string {
+function quotaNodeText(data: Uint8Array | undefined): string {
   return new TextDecoder().decode(data)
 }

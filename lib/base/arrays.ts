@@ -1,6 +1,6 @@
 /**
- * Replacements for calls such as `Math.max(...values)` and `push(...values)`. A spread puts every element on the stack,
- * which overflows at about 120,000 elements, or earlier in a deep call.
+ * Array helpers. Most replace calls such as `Math.max(...values)` and `push(...values)`. A spread puts every element on
+ * the stack, which overflows at about 120,000 elements, or earlier in a deep call.
  */
 
 /** Returns the smallest of `values` and `initial`. */
@@ -16,6 +16,9 @@ export function maxOf(values: Iterable<number>, initial: number = Number.NEGATIV
   for (const value of values) max = Math.max(max, value)
   return max
 }
+
+export const totalLength = (parts: readonly ArrayLike<unknown>[]): number =>
+  parts.reduce((sum, { length }) => sum + length, 0)
 
 export function pushAll<T>(target: T[], values: Iterable<T>): void {
   for (const value of values) target.push(value)

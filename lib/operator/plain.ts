@@ -45,7 +45,7 @@ type Pieces = readonly Uint8Array[]
 const encoder = new TextEncoder()
 const [comma, colon] = [encoder.encode(','), encoder.encode(':')]
 
-const textOf = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value) ?? 'null')
+const jsonBytesOf = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value) ?? 'null')
 
 const enclosed = (brackets: string, entries: readonly Pieces[]): Pieces => [
   encoder.encode(brackets[0]),
@@ -54,12 +54,12 @@ const enclosed = (brackets: string, entries: readonly Pieces[]): Pieces => [
 ]
 
 const texts: Form<Pieces> = {
-  entry: (value) => [textOf(value)],
+  entry: (value) => [jsonBytesOf(value)],
   list: (entries) => enclosed('[]', entries),
   record: (entries) =>
     enclosed(
       '{}',
-      entries.map(([key, entry]) => [textOf(key), colon, ...entry]),
+      entries.map(([key, entry]) => [jsonBytesOf(key), colon, ...entry]),
     ),
 }
 

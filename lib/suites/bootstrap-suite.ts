@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import type { BootstrapLease } from '../ports/index.ts'
-import { eventually, type TestFunction } from './runner.ts'
+import { eventually, fixtureTests, type TestFunction } from './runner.ts'
 
 /**
  * A test fixture that provides adapters for a single bootstrap lease record. The record does not exist when the test
@@ -38,15 +38,7 @@ const raceCount = 10
 
 /** Registers the conformance tests for a `BootstrapLease` adapter with a test runner. */
 export function bootstrapSuite({ test, factory }: BootstrapSuiteOptions): void {
-  const withFixture = (name: string, run: (fixture: BootstrapFixture) => Promise<void>): unknown =>
-    test(name, async () => {
-      const fixture = await factory()
-      try {
-        await run(fixture)
-      } finally {
-        await fixture.dispose?.()
-      }
-    })
+  const withFixture = fixtureTests(test, factory)
 
   withFixture('read returns undefined before the first write, and the latest value afterwards', async (fixture) => {
     const [writer, reader] = [fixture.lease(), fixture.lease()]

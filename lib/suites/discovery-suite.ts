@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import type { Discovery } from '../ports/index.ts'
-import type { TestFunction } from './runner.ts'
+import { fixtureTests, type TestFunction } from './runner.ts'
 
 /** A test fixture that provides a discovery adapter and controls the adapter's address source, such as a file. */
 export interface DiscoveryFixture {
@@ -34,15 +34,7 @@ const three = ['ws://127.0.0.1:7400', 'ws://127.0.0.1:7401', 'ws://127.0.0.1:740
 
 /** Registers the conformance tests for a `Discovery` adapter with a test runner. */
 export function discoverySuite({ test, factory }: DiscoverySuiteOptions): void {
-  const withFixture = (name: string, run: (fixture: DiscoveryFixture) => Promise<void>): unknown =>
-    test(name, async () => {
-      const fixture = await factory()
-      try {
-        await run(fixture)
-      } finally {
-        await fixture.dispose?.()
-      }
-    })
+  const withFixture = fixtureTests(test, factory)
 
   withFixture('find returns the current addresses on every call', async (fixture) => {
     for (const addresses of [three, single, three]) {

@@ -36,6 +36,22 @@ export function skippable(test: TestFunction, name: string, run: () => Promise<v
   })
 }
 
+/** Returns a function that registers a test with a fresh fixture, and disposes of the fixture after the test. */
+export function fixtureTests<F extends { dispose?(): Promise<void> }>(
+  test: TestFunction,
+  factory: () => F | Promise<F>,
+): (name: string, run: (fixture: F) => Promise<void>) => unknown {
+  return (name, run) =>
+    test(name, async () => {
+      const fixture = await factory()
+      try {
+        await run(fixture)
+      } finally {
+        await fixture.dispose?.()
+      }
+    })
+}
+
 /** Polls until `condition` holds. On timeout, fails with `description` in the message. */
 export async function eventually(
   description: string,

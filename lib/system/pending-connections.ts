@@ -42,12 +42,12 @@ export class PendingConnections {
    * it.
    */
   admit(socket: Socket): void {
-    this.#sockets.delete(keyOf(socket))
+    this.#sockets.delete(socketKeyOf(socket))
   }
 
   /** Starts tracking a connection. Does nothing if it is already tracked. */
   add(socket: Socket): void {
-    const key = keyOf(socket)
+    const key = socketKeyOf(socket)
     if (this.#sockets.has(key)) return
     const { max, perAddressMax = max, timeoutMs } = this.#limits
     const isSame = ({ remoteAddress }: Socket): boolean => remoteAddress === socket.remoteAddress
@@ -68,5 +68,5 @@ export class PendingConnections {
 }
 
 /** TCP sockets are keyed by remote address and port. Local sockets have neither, so they are keyed by identity. */
-const keyOf = (socket: Socket): string | Socket =>
+const socketKeyOf = (socket: Socket): string | Socket =>
   socket.remotePort === undefined ? socket : `${socket.remoteAddress} ${socket.remotePort}`

@@ -1,6 +1,6 @@
 /** Reports the member's status and diagnostics from the member's thread to the main thread. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { type MemberView, viewOf } from '../member-proxy/member-view.ts'
+import { type MemberView, memberViewOf } from '../member-proxy/member-view.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DurationName } from '../ports/metrics.ts'
 import type { Channel } from '../remote/protocol/channel.ts'
@@ -67,7 +67,7 @@ export class Reporter {
     if (member === undefined) return
     const { written, isVolatile, damage } = member
     const { leaderChanges, sessionsLost, stalledSeconds } = member.read()
-    const view = viewOf(process.pid, member, this.#members)
+    const view = memberViewOf(process.pid, member, this.#members)
     this.#channel.send({
       ...view,
       // Clear `majorityLost`. This thread has already warned that a majority lost its state, and the main thread would

@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes values as CBOR according to a schema (schema.ts). Structures are positional arrays, never maps.
  */
-import { assert, CoordError } from '../base/errors.ts'
-import { malformed, Reader } from './reader.ts'
+import { assert, CoordError, malformed } from '../base/errors.ts'
+import { Reader } from './reader.ts'
 import type { Schema } from './schema.ts'
 import { Writer } from './writer.ts'
 

@@ -5,7 +5,7 @@
  */
 
 import { uint32At } from '../base/bytes.ts'
-import { CoordError } from '../base/errors.ts'
+import { malformed } from '../base/errors.ts'
 import { double, follows, long, major, simple } from './items.ts'
 
 /** The maximum number of UTF-8 bytes per UTF-16 code unit. A surrogate pair takes four bytes. */
@@ -13,10 +13,6 @@ const bytesPerCharacterMax = 3
 
 /** Scratch space for decoding 64-bit numbers. */
 const number = new DataView(new ArrayBuffer(8))
-
-export function malformed(problem: string): never {
-  throw new CoordError('COORD_PROTOCOL', `malformed: ${problem}`)
-}
 
 export class Reader {
   readonly #bytes: Buffer

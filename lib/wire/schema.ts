@@ -7,7 +7,8 @@
  * Decoded byte strings are views into the input buffer, unless the field uses the `copied` schema.
  */
 import { valueCopyOf } from '../base/bytes.ts'
-import { malformed, type Reader } from './reader.ts'
+import { malformed } from '../base/errors.ts'
+import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 export interface Schema<T> {

@@ -12,6 +12,7 @@ import { nextBackoffMs } from '../../../lib/base/backoff.ts'
 import { messageOf } from '../../../lib/base/errors.ts'
 import { withoutPreloads } from '../../../lib/runtime/preloads.ts'
 import { clearInterval, setImmediate, setInterval, setTimeout } from '../../../lib/system/ambient.ts'
+import { Deferred } from '../../../lib/system/deferred.ts'
 import type { Flags, Invocation, Run } from '../command.ts'
 import { exits, UsageError } from '../exits.ts'
 import { afterPendingSignals } from '../lock/group-signals.ts'
@@ -133,15 +134,13 @@ class LockedCommand {
   #isNotified = false
   #polledAt = sharedNow()
   #timer: NodeJS.Timeout | undefined
-  #finish: (ending: Ending) => void = () => {}
+  readonly #finished = new Deferred<Ending>()
 
   constructor({ flags, environment, selfArguments, note }: Invocation, request: LockRequest) {
     const keeperArguments = [...selfArguments(), keeperArgument]
     this.#request = request
     this.#note = (text) => note(safeLines(`embedded-coord lock: ${text}`))
-    this.ended = new Promise((resolve) => {
-      this.#finish = resolve
-    })
+    this.ended = this.#finished.promise
     // Install the signal handlers before forking the process that holds the lock, so that no signal is missed.
     for (const signal of [...endings, ...messages]) process.on(signal, this.#onSignal)
     this.#shell = new NpmShell(environment)
@@ -307,7 +306,7 @@ class LockedCommand {
   #close(): void {
     for (const signal of [...endings, ...messages]) process.off(signal, this.#onSignal)
     this.#shell.stop()
-    this.#finish(this.#ending ?? { code: exits.lockFailed })
+    this.#finished.resolve(this.#ending ?? { code: exits.lockFailed })
   }
 
   #send(message: ToKeeper): void {

@@ -5,7 +5,7 @@ export type Notation = 'json' | 'text' | 'hex'
 /** The length above which a value is truncated for display, because browsers are slow to lay out a megabyte of text. */
 export const shownMax = 100_000
 
-export function textOf(bytes: Uint8Array): string | undefined {
+export function textIfUtf8(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
   } catch {
@@ -15,7 +15,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 
 /** Returns the formats (JSON, text, hex) in which `bytes` can be displayed, most suitable first. */
 export function notationsOf(bytes: Uint8Array): readonly Notation[] {
-  const text = textOf(bytes)
+  const text = textIfUtf8(bytes)
   if (text === undefined) return ['hex']
   if (isJson(text)) return ['json', 'text', 'hex']
   // Prefer hexadecimal if the text has control characters, which would be invisible.
@@ -81,7 +81,7 @@ export function hexDump(bytes: Uint8Array): string {
 /** Formats a value as the initial text of the editor. */
 export function editable(bytes: Uint8Array, notation: Notation): string {
   if (notation === 'hex') return hexOf(bytes).join(' ')
-  const text = textOf(bytes) ?? ''
+  const text = textIfUtf8(bytes) ?? ''
   return notation === 'json'
     ? indented(text)
         .map((token) => token.text)

@@ -44,20 +44,20 @@ export function Incidents({ limit = eventsMax }: { limit?: number }): ComponentC
 function Line({ of: { lead, state, events }, now }: { of: Incident; now: number }): ComponentChild {
   const [first, last] = [events[0] as EventView, events.at(-1) as EventView]
   const text = html`<time>${clock(first.at, now)}</time>
-    <span class="what"><i class=${`dot ${state}`} />${textOf(lead)}</span>`
+    <span class="what"><i class=${`dot ${state}`} />${eventText(lead)}</span>`
   if (events.length === 1) return html`<div class="incident">${text}</div>`
   const lasted = last.at - first.at < 1000 ? '' : ` in ${duration(last.at - first.at)}`
   return html`<details>
     <summary class="incident">${text}<span class="soft">${plural(events.length, 'event')}${lasted}</span></summary>
     <ul class="log">${events.map(
       (event) => html`<li key=${event.number} class="incident">
-        <time>${clock(event.at, now)}</time><span class=${`what ${stateOf(event)}`}>${textOf(event)}</span>
+        <time>${clock(event.at, now)}</time><span class=${`what ${stateOf(event)}`}>${eventText(event)}</span>
       </li>`,
     )}</ul>
   </details>`
 }
 
-const textOf = ({ text, cause }: EventView): string =>
+const eventText = ({ text, cause }: EventView): string =>
   cause === undefined ? withoutGeneratedNames(text) : `${withoutGeneratedNames(text)} (${cause})`
 
 export function Events(): ComponentChild {

@@ -2,7 +2,7 @@
 import type { ComponentChild } from 'preact'
 import type { ChangeView, PathHistory } from '../answers.ts'
 import type { Action } from './context.ts'
-import { notationsOf, textOf } from './data.ts'
+import { notationsOf, textIfUtf8 } from './data.ts'
 import { clock, size } from './format.ts'
 import { html } from './html.ts'
 import { Author, Path, Section } from './section.ts'
@@ -61,7 +61,7 @@ function valueBefore({ before, was }: ChangeView): string {
   if (before === undefined) return 'no value'
   const bytes = Uint8Array.from(atob(before), (character) => character.charCodeAt(0))
   if (notationsOf(bytes)[0] === 'hex') return size(bytes.length)
-  const text = textOf(bytes) ?? ''
+  const text = textIfUtf8(bytes) ?? ''
   return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text
 }
 

@@ -51,7 +51,7 @@ export function incidentsOf(unsorted: readonly EventView[]): readonly Incident[]
 }
 
 function incidentOf(events: readonly EventView[]): Incident {
-  const lead = events.reduce((most, event) => (weightOf(event) > weightOf(most) ? event : most))
+  const lead = events.reduce((most, event) => (severityOf(event) > severityOf(most) ? event : most))
   const states = events.map(stateOf)
   return { lead, state: states.includes('bad') ? 'bad' : states.includes('warn') ? 'warn' : '', events }
 }
@@ -64,7 +64,7 @@ export function stateOf({ kind, type }: EventView): Incident['state'] {
   return kind === 'warning' || doubts.includes(type) ? 'warn' : ''
 }
 
-function weightOf(event: EventView): number {
+function severityOf(event: EventView): number {
   const { kind, type } = event
   if (stateOf(event) === 'bad') return 5
   if (kind === 'warning') return 4

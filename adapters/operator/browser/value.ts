@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Command, commandLine, Dialog } from './action.ts'
 import { usePage } from './context.ts'
-import { editable, entered, hexDump, indented, type Notation, notationsOf, shownMax, textOf } from './data.ts'
+import { editable, entered, hexDump, indented, type Notation, notationsOf, shownMax, textIfUtf8 } from './data.ts'
 import { size } from './format.ts'
 import { html } from './html.ts'
 import { fetchAnswer, change as makeChange, ServerError } from './server.ts'
@@ -80,7 +80,7 @@ function Shown({ bytes, notation }: { bytes: Uint8Array; notation: Notation }): 
   const part = isWhole ? bytes : bytes.subarray(0, notation === 'hex' ? shownMax / 16 : shownMax)
   const isCut = part.length < bytes.length
   // Decode leniently, because truncation may split the last UTF-8 character.
-  const text = isCut ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(part) : (textOf(part) ?? '')
+  const text = isCut ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(part) : (textIfUtf8(part) ?? '')
   return html`
     ${bytes.length === 0 && html`<pre class="soft">no bytes</pre>`}
     ${notation === 'hex' && bytes.length > 0 && html`<pre class="hex" tabindex="0">${hexDump(part)}</pre>`}

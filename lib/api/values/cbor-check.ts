@@ -57,7 +57,7 @@ export function checkCbor(bytes: Uint8Array): readonly StringSpan[] {
     const short = head & 0x1f
     if (short < 24) return short
     const width = 2 ** (short - 24)
-    if (width > 8 || at + width > bytes.length) throw malformed('an invalid or truncated length')
+    if (width > 8 || at + width > bytes.length) throw badCbor('an invalid or truncated length')
     const start = at
     at += width
     if (width === 1) return view.getUint8(start)
@@ -65,24 +65,24 @@ export function checkCbor(bytes: Uint8Array): readonly StringSpan[] {
     return width === 4 ? view.getUint32(start) : Number(view.getBigUint64(start))
   }
   const skip = (count: number): void => {
-    if (count > bytes.length - at) throw malformed('a string that extends past the end of the data')
+    if (count > bytes.length - at) throw badCbor('a string that extends past the end of the data')
     at += count
   }
   const items = (count: number, depth: number): void => {
     // Every item takes at least one byte, so a count above the number of remaining bytes cannot be valid.
-    if (count > bytes.length - at) throw malformed('an item count that exceeds the remaining data')
+    if (count > bytes.length - at) throw badCbor('an item count that exceeds the remaining data')
     for (let index = 0; index < count; index++) item(depth + 1)
   }
   const item = (depth: number, expected?: readonly number[], bytesMax = Number.POSITIVE_INFINITY): void => {
-    if (depth > depthMax) throw malformed(`more than ${depthMax} levels of nesting`)
-    if (at >= bytes.length) throw malformed('a truncated value')
+    if (depth > depthMax) throw badCbor(`more than ${depthMax} levels of nesting`)
+    if (at >= bytes.length) throw badCbor('a truncated value')
     const headAt = at++
     const head = bytes[headAt] as number
     const type = head >> 5
-    if (expected?.includes(type) === false) throw malformed('a tag followed by a value of the wrong type')
+    if (expected?.includes(type) === false) throw badCbor('a tag followed by a value of the wrong type')
     const argument = argumentOf(head)
     if (type === major.bytes || type === major.text) {
-      if (argument > bytesMax) throw malformed(`an integer of more than ${bigintBytesMax} bytes`)
+      if (argument > bytesMax) throw badCbor(`an integer of more than ${bigintBytesMax} bytes`)
       const start = at
       skip(argument)
       if (type === major.text && startsWithBom(bytes, start, at)) bomStrings.push({ head: headAt, start, end: at })
@@ -90,16 +90,16 @@ export function checkCbor(bytes: Uint8Array): readonly StringSpan[] {
     else if (type === major.map) items(2 * argument, depth)
     else if (type === major.tag) {
       const allowed = tags.get(argument)
-      if (allowed === undefined) throw malformed(`the tag ${argument}`)
+      if (allowed === undefined) throw badCbor(`the tag ${argument}`)
       // A tag does not count as a nesting level, so `depth` is not incremented. The recursion is still bounded, because
       // a tag may not directly contain another tag.
       item(depth, allowed, argument === 2 || argument === 3 ? bigintBytesMax : undefined)
-    } else if (type === major.simple && (head < 0xf4 || head === 0xf8)) throw malformed('an unknown simple value')
+    } else if (type === major.simple && (head < 0xf4 || head === 0xf8)) throw badCbor('an unknown simple value')
   }
 
   item(0)
-  if (at !== bytes.length) throw malformed('more than one value')
+  if (at !== bytes.length) throw badCbor('more than one value')
   return bomStrings
 }
 
-const malformed = (problem: string): CoordError => new CoordError('COORD_BAD_DATA', `the CBOR has ${problem}`)
+const badCbor = (problem: string): CoordError => new CoordError('COORD_BAD_DATA', `the CBOR has ${problem}`)

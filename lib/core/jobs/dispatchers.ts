@@ -9,7 +9,7 @@ import type { DecisionAnswer, DecisionRecord, DecisionRequest } from '../tree/de
 import { type Decider, type EvaluationContext, warnOfQuota } from '../tree/evaluate.ts'
 import { failure } from '../tree/failure.ts'
 import { type ErrorResult, type TreeChange, type TreeRequest, ttlMsMax } from '../tree/operation.ts'
-import { nameOf, parentOf } from '../tree/path.ts'
+import { isNodeName, nameOf, parentOf } from '../tree/path.ts'
 import { PathIndex } from '../tree/path-index.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
@@ -20,7 +20,7 @@ import { type IndexSize, JobDispatcher } from './dispatcher.ts'
 import type { GroupPin } from './group-order.ts'
 import { mayDecideAtLevel4 } from './level-4.ts'
 import { type AclHolder, QueueNodes } from './queue-nodes.ts'
-import { isName, recordIn, toBytes } from './records.ts'
+import { recordIn, toBytes } from './records.ts'
 import { rulesOf } from './rules.ts'
 import { rejectionOf, submit, WorkerReports } from './submissions.ts'
 
@@ -105,9 +105,9 @@ export class JobDispatchers implements Decider<'jobs'> {
     { add, worker, end, acceptsRejections = false }: DecisionRequest<'jobs'>,
     requested?: AclHolder,
   ): DecisionAnswer<'jobs'> | ErrorResult {
-    const isRight = [...add, ...end].every(({ name, keptMs }) => isName(name) && keptMs <= ttlMsMax)
+    const isRight = [...add, ...end].every(({ name, keptMs }) => isNodeName(name) && keptMs <= ttlMsMax)
     // The worker id is empty in a request that only submits jobs.
-    const isValidWorker = worker === '' || isName(worker)
+    const isValidWorker = worker === '' || isNodeName(worker)
     if (path === '/' || !isValidWorker || !isRight) return failure('COORD_BAD_ARGUMENTS', path)
     const root = context.tree.find(path)
     if (root === undefined) return failure('COORD_NO_NODE', path)

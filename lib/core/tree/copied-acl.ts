@@ -8,12 +8,12 @@
 import {
   type Acl,
   type AclEntry,
+  aclEntryKey,
   aclLimits,
   type Identity,
   isHashed,
   isMasked,
   isPermitted,
-  keyOf,
   userOf,
 } from './acl.ts'
 
@@ -55,28 +55,30 @@ export function maskedAmong(acl: readonly AclEntry[], known: readonly AclEntry[]
  */
 export function unmasked(acl: readonly AclEntry[], known: readonly AclEntry[]): AclEntry[] {
   const counts = new Map<string, number>()
-  for (const key of acl.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1)
+  for (const key of acl.map(aclEntryKey)) counts.set(key, (counts.get(key) ?? 0) + 1)
   const idsFor = (entry: AclEntry): string[] => {
     const matches = namesakesOf(entry, known)
     const all = idsOf(matches)
     const position = /:(\d+):x$/.exec(entry.id)?.[1]
     if (position !== undefined) return all.filter((_, index) => index === Number(position))
-    if (all.length === 1 || all.length === counts.get(keyOf(entry))) return all
+    if (all.length === 1 || all.length === counts.get(aclEntryKey(entry))) return all
     return idsOf(matches.filter((other) => entry.permissions.split('').every((one) => other.permissions.includes(one))))
   }
   const filled = new Set<string>()
   return acl.flatMap((entry) => {
-    if (filled.has(keyOf(entry))) return []
+    if (filled.has(aclEntryKey(entry))) return []
     const ids = isMasked(entry) ? idsFor(entry) : []
     if (ids.length === 0) return entry
-    filled.add(keyOf(entry))
+    filled.add(aclEntryKey(entry))
     return ids.map((id) => ({ ...entry, id }))
   })
 }
 
-/** Indexes an ACL by the `keyOf` of each single permission that it grants. */
+/** Indexes an ACL by the `aclEntryKey` of each single permission that it grants. */
 const grantsOf = (acl: readonly AclEntry[]): ReadonlySet<string> =>
-  new Set(acl.flatMap((entry) => entry.permissions.split('').map((permissions) => keyOf({ ...entry, permissions }))))
+  new Set(
+    acl.flatMap((entry) => entry.permissions.split('').map((permissions) => aclEntryKey({ ...entry, permissions }))),
+  )
 
 /** Fills in the hashes from the sources that the session may read. The result is invalid if they are too long. */
 export function withHashes(acl: Acl, identities: readonly Identity[], aclAt: (path: string) => Acl): Acl {
@@ -92,11 +94,11 @@ export function withHashes(acl: Acl, identities: readonly Identity[], aclAt: (pa
   const hasSecrets = entries.some(({ id }) => !knownIds.has(id))
   const grants = sources.map(grantsOf)
   const keeps = (entry: AclEntry, permissions: string): boolean => {
-    const own = keyOf({ ...entry, permissions })
+    const own = aclEntryKey({ ...entry, permissions })
     if (permissions === 'a' && hasSecrets) return grants.every((granted) => granted.has(own))
     if (paths.length === 1 || !isHashed(entry)) return true
     // The session could compare the ACLs of several sources only by user name.
-    const ofWorld = keyOf({ scheme: 'world', id: 'anyone', permissions })
+    const ofWorld = aclEntryKey({ scheme: 'world', id: 'anyone', permissions })
     return grants.every((granted) => granted.has(own) || granted.has(ofWorld))
   }
   return entries.map((entry) => ({

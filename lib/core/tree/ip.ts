@@ -9,7 +9,7 @@ export function isIpPattern(pattern: string): boolean {
 /** Whether an address is in the network of an ACL entry. An IPv4-mapped IPv6 address is treated as IPv4. */
 export function ipMatches(address: string, entry: { readonly id: string }): boolean {
   const network = networkOf(entry)
-  const bytes = bytesOf(address)
+  const bytes = addressBytesOf(address)
   if (network === undefined || bytes === undefined || bytes.length !== network.bytes.length) return false
   return bytes.every((byte, index) => {
     const shift = 8 - Math.max(0, Math.min(8, network.bits - index * 8))
@@ -45,7 +45,7 @@ let latest: { readonly address: string; readonly bytes: readonly number[] | unde
   bytes: undefined,
 }
 
-function bytesOf(address: string): readonly number[] | undefined {
+function addressBytesOf(address: string): readonly number[] | undefined {
   if (latest.address !== address) latest = { address, bytes: parseAddress(address) }
   return latest.bytes
 }

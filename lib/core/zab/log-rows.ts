@@ -7,7 +7,7 @@
  */
 import { type Block, type BlockLengths, Blocks } from '../../base/blocks.ts'
 import { type Zxid, zxidPlus } from '../../base/zxid.ts'
-import { type Batch, countOf, type EncodedBatch, PackedBatch, weightOf } from './batch.ts'
+import { type Batch, countOf, type EncodedBatch, PackedBatch, weightOfBatch } from './batch.ts'
 
 const rowsMin = 64
 /** The columns of a row: the batch's entry count, its size in bytes, and its offset within its block. */
@@ -57,7 +57,7 @@ export class LogRows {
     const row = this.#end
     this.#firsts[row] = batch.first
     this.#numbers[row * numbersPerRow + numberOf.count] = countOf(batch)
-    this.#numbers[row * numbersPerRow + numberOf.weight] = weightOf(batch)
+    this.#numbers[row * numbersPerRow + numberOf.weight] = weightOfBatch(batch)
     this.#contents[row] = batch
     this.#end += 1
     this.#count(row, 1)

@@ -42,7 +42,7 @@ export function ownedBy(
 }
 
 export function ownerIn(data: Uint8Array | undefined): ProcessRecord {
-  return recordOf(fromJson(data))
+  return processRecordOf(fromJson(data))
 }
 
 export function requestIn(data: Uint8Array | undefined): ReleaseRequest | undefined {
@@ -73,7 +73,7 @@ function isRevoked(data: Uint8Array): boolean {
 
 function requestOf(content: Record<string, unknown>): ReleaseRequest {
   const { reason, mustEnd } = content
-  const request = { by: recordOf(content), reason: reasonIn(reason) }
+  const request = { by: processRecordOf(content), reason: reasonIn(reason) }
   return withJson(mustEnd === true ? { ...request, mustEnd } : request)
 }
 
@@ -86,7 +86,7 @@ export const nameIn = (value: unknown): string | undefined =>
 /** Reads a stored reason and truncates it for display. */
 const reasonIn = (value: unknown): string | undefined => (typeof value === 'string' ? value.slice(0, 1000) : undefined)
 
-export function recordOf(content: unknown): ProcessRecord {
+export function processRecordOf(content: unknown): ProcessRecord {
   const { name, pid } = (isObject(content) ? content : {}) as { readonly name?: unknown; readonly pid?: unknown }
   return {
     name: nameIn(name),

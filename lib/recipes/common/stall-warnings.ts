@@ -2,6 +2,7 @@
 import { textOfError } from '../../api/events/emit.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { lastBudgetRejection } from '../../base/budget-error.ts'
+import { every } from '../../system/coalesced-task.ts'
 import { warnOnce } from './warn-once.ts'
 
 const consumerCheckMs = 30_000
@@ -28,11 +29,7 @@ export function watchConsumer(context: RecipeContext, queue: string): (hasFailed
     const description = `a consumer of ${queue} has not finished its item, and the ensemble has no room for this process's writes. If the queue does not drain, remove some of its items, delete data or raise the limit`
     warnOnce('COORD_WARN_RETRYING', context, `budget ${queue}`, description, rejection.message)
   }
-  const poll = (): void => {
-    timer = context.clock.setTimer(consumerCheckMs, poll)
-    check()
-  }
-  let timer = context.clock.setTimer(consumerCheckMs, poll)
+  const timer = every(context.clock, consumerCheckMs, check)
   return (hasFailed) => {
     timer.cancel()
     if (hasFailed) check()

@@ -17,7 +17,7 @@ import type { ChildValue } from '../../ports/session-link.ts'
 /** The approximate size limit of a batch of commands, in bytes. A larger command is sent alone. */
 export const batchBytesMax = 0x8_0000
 
-export const sizeOf = ({ name, value, expected }: KeyCommand): number =>
+export const commandSize = ({ name, value, expected }: KeyCommand): number =>
   name.length + (value?.length ?? 0) + (expected?.length ?? 0)
 
 const returnsValue = ({ action, expected }: KeyCommand): boolean =>
@@ -62,7 +62,7 @@ export class LargeValues {
       const returned = returnsValue(command) ? values.get(name) : undefined
       returnedBytes += returned?.length ?? 0
       const prediction = { command, value: returnedBytes > returnedBytesMax ? returned : undefined }
-      bytes += sizeOf(command) + (prediction.value?.length ?? 0)
+      bytes += commandSize(command) + (prediction.value?.length ?? 0)
       count += commandsOf(prediction).length
       if (index > 0 && (bytes > batchBytesMax || count > commandsMax)) break
       predictions.push(prediction)

@@ -1,7 +1,7 @@
 /** The operator overview of a service and its instances. */
 
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { type ProcessRecord, recordOf } from '../common/holder-data.ts'
+import { type ProcessRecord, processRecordOf } from '../common/holder-data.ts'
 import { fromJson } from '../common/json.ts'
 import { childCount, listChildren, readChildren } from '../common/parents.ts'
 import { isUniqueName, nameOf } from '../common/paths.ts'
@@ -29,7 +29,7 @@ export function serviceOverview(context: RecipeContext, path: string, limit: num
     const instances = found.map(({ name: id, data, stat }): InstanceOverview => {
       const instance = instanceOf(id, data) ?? { id, address: 'unreadable', port: 0, draining: true }
       const { owner } = Object(fromJson(data)) as { readonly owner?: unknown }
-      return { ...instance, since: stat.ctime, process: recordOf(owner) }
+      return { ...instance, since: stat.ctime, process: processRecordOf(owner) }
     })
     const total = await childCount(session, path)
     return { path, name: nameOf(path), total, instances }

@@ -57,7 +57,7 @@ export function periodIn(data: Uint8Array | undefined): number {
 const areNumbers = (value: unknown): value is readonly number[] =>
   Array.isArray(value) && value.length <= 3 && value.every((part) => Number.isFinite(part) && part >= 0)
 
-export function recordOf(slices: readonly Slice[], last: LastGrant, perMs: number): Uint8Array {
+export function fallbackRecordOf(slices: readonly Slice[], last: LastGrant, perMs: number): Uint8Array {
   return toJson({
     perMs,
     slices: joined(slices, perMs).map(({ from, until, uses }) => [from, until, uses]),

@@ -96,7 +96,7 @@ export abstract class Planner implements WritePlanner {
     const add: AddPlannedWrite = (subject, operations) => {
       const onCommitted = operations.map((operation) => this.afterCommit.get(operation)).find(Boolean)
       if (operations.length > 0) writes.push({ subject, operations, ...(onCommitted && { onCommitted }) })
-      for (const operation of operations) room -= weightOf(operation)
+      for (const operation of operations) room -= weightOfWrite(operation)
       return room > 0
     }
     for (const worker of this.changedWorkers) {
@@ -162,7 +162,7 @@ export abstract class Planner implements WritePlanner {
  * Returns how much an operation counts towards a transaction's operation limit. Transactions also have a size limit, so
  * an operation with large data counts as several.
  */
-function weightOf(operation: Operation): number {
+function weightOfWrite(operation: Operation): number {
   const bytes = 'data' in operation ? (operation.data?.length ?? 0) : 0
   return 1 + Math.floor(bytes / 4096)
 }

@@ -5,14 +5,14 @@
 import type { SessionItem } from '../../ports/session-link.ts'
 import { sessionItem } from './member-messages.ts'
 import type { Fragment } from './protocol.ts'
-import { concatenate, decodeValue, encodeValue } from './value-bytes.ts'
+import { concatenate, valueFromBytes, valueToBytes } from './value-bytes.ts'
 import { frameWeightMax } from './weight.ts'
 
 /** Two fragments fit into a frame. */
 const fragmentBytes = frameWeightMax / 2 - 256
 
 export function fragmentsOf(item: SessionItem): Fragment[] {
-  const bytes = encodeValue(item)
+  const bytes = valueToBytes(item)
   const isReply = item.kind === 'reply'
   const fragments: Fragment[] = []
   for (let start = 0; start < bytes.length; start += fragmentBytes) {
@@ -30,7 +30,7 @@ export class Reassembly {
   add({ bytes, isLast }: Fragment): SessionItem | undefined {
     this.#parts.push(bytes)
     if (!isLast) return undefined
-    const item = decodeValue(concatenate(this.#parts.splice(0)))
+    const item = valueFromBytes(concatenate(this.#parts.splice(0)))
     if (!sessionItem.accepts(item)) throw new TypeError('the fragments form no valid item')
     return item as SessionItem
   }

@@ -7,7 +7,7 @@
  * prototype pollution. Input that is not exactly one value throws a `CoordError` with the code `COORD_PROTOCOL`.
  */
 import { isBytes } from '../../base/byte-classes.ts'
-import { CoordError } from '../../base/errors.ts'
+import { malformed } from '../../base/errors.ts'
 import { type EncodedName, emptyLayout, type Layout, layoutAfter } from './layouts.ts'
 import { asciiAt } from './short-strings.ts'
 
@@ -45,7 +45,7 @@ let parts: Uint8Array[] = []
  * Encodes a plain value as CBOR. Throws a `TypeError` for unsupported values such as functions, dates and cyclic
  * structures.
  */
-export function encodeValue(value: unknown): Uint8Array<ArrayBuffer> {
+export function valueToBytes(value: unknown): Uint8Array<ArrayBuffer> {
   used = 0
   parts = []
   write(value, 0)
@@ -72,7 +72,7 @@ function endPart(): void {
   used = 0
 }
 
-export function decodeValue(bytes: Uint8Array): unknown {
+export function valueFromBytes(bytes: Uint8Array): unknown {
   const reader = new ValueReader(bytes)
   const value = reader.read(0)
   reader.requireEnd()
@@ -261,10 +261,6 @@ function reserve(length: number): void {
   buffer = larger
   view = new DataView(larger.buffer)
   reserve(length)
-}
-
-export function malformed(problem: string): never {
-  throw new CoordError('COORD_PROTOCOL', `malformed: ${problem}`)
 }
 
 export class ValueReader {

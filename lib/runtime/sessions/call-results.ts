@@ -5,7 +5,7 @@ import { joinPath } from '../../core/tree/path.ts'
 import type { SessionId } from '../../core/tree/session-id.ts'
 import type { CallResult, ReadOperation, SessionCall } from '../../ports/session-link.ts'
 import type { ExactlyOnceWrites } from './exactly-once-writes.ts'
-import { type AnsweredCall, type PendingCall, weightOf } from './pending-call.ts'
+import { type AnsweredCall, type PendingCall, weightOfCall } from './pending-call.ts'
 import type { Reader, ReadScheduler } from './read-scheduler.ts'
 import type { ReadContext, SessionReads } from './session-reads.ts'
 
@@ -94,7 +94,7 @@ export class CallResults {
       return undefined
     }
     if (call.kind !== 'read') return { type: 'done' }
-    this.#host.readScheduler.note(weightOf(call))
+    this.#host.readScheduler.note(weightOfCall(call))
     let result: CallResult | undefined
     while (result === undefined) result = this.#reads.read(call.read, identities)
     return result
@@ -118,7 +118,7 @@ export class CallResults {
   }
 
   #read(call: Extract<AnsweredCall, { kind: 'read' }>, identities: readonly Identity[]): CallResult | undefined {
-    if (!this.#host.readScheduler.mayRead(this.#session, weightOf(call))) return undefined
+    if (!this.#host.readScheduler.mayRead(this.#session, weightOfCall(call))) return undefined
     const result = this.#reads.read(call.read, identities)
     if (result !== undefined) return result
     // A read that spans several turns is making progress, so it must not time out.

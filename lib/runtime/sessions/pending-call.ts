@@ -29,6 +29,6 @@ export interface PendingCall extends BackloggedCall {
 }
 
 /** Returns how much a call counts towards the limit on outstanding calls. */
-export function weightOf(call: AnsweredCall): number {
+export function weightOfCall(call: AnsweredCall): number {
   return call.kind === 'read' && call.read.type === 'reads' ? Math.max(1, call.read.reads.length) : 1
 }

@@ -38,8 +38,8 @@ export interface Slot {
 const bytesPerChange = 256
 
 const emptySlot = (): Slot => ({ change: undefined, next: undefined, cursors: 0, isEvicted: false })
-const sizeOf = ({ path, data }: TreeChange): number => bytesPerChange + path.length + (data?.length ?? 0)
-const keyOf = ({ path, recursive, includeData }: Selector): string =>
+const changeSize = ({ path, data }: TreeChange): number => bytesPerChange + path.length + (data?.length ?? 0)
+const selectorKeyOf = ({ path, recursive, includeData }: Selector): string =>
   `${Number(recursive)}${Number(includeData)}${path}`
 
 /** The undelivered changes for one path and set of options, shared by all matching streams. `S` is the stream type. */
@@ -118,7 +118,7 @@ export class StreamBuffer<S> {
   }
 
   #account(change: BufferedChange, sign: 1 | -1): void {
-    const bytes = sign * sizeOf(change)
+    const bytes = sign * changeSize(change)
     this.length += sign
     this.bytes += bytes
     this.#total.bytes += bytes
@@ -147,7 +147,7 @@ export class StreamBuffers<S> {
    */
   acquire({ path, recursive, includeData }: Selector): StreamBuffer<S> {
     const selector = { path, recursive, includeData }
-    const key = keyOf(selector)
+    const key = selectorKeyOf(selector)
     let buffer = this.#byKey.get(key)
     if (buffer === undefined) {
       buffer = new StreamBuffer(selector, this.#total)
@@ -162,7 +162,7 @@ export class StreamBuffers<S> {
     buffer.users -= 1
     if (buffer.users > 0) return
     const { selector } = buffer
-    this.#byKey.delete(keyOf(selector))
+    this.#byKey.delete(selectorKeyOf(selector))
     erase(selector.recursive ? this.#bySubtree : this.#byPath, selector.path, buffer)
   }
 

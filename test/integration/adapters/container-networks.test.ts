@@ -8,7 +8,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import tls from 'node:tls'
 import { kubernetesLease } from '../../../adapters/bootstrap-kubernetes/index.ts'
-import { addressOf } from '../../../adapters/transport-websocket/address.ts'
+import { dialAddressOf } from '../../../adapters/transport-websocket/address.ts'
 import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { portOf } from '../../support/loopback.ts'
@@ -29,7 +29,7 @@ describe('the advertised address of a wildcard listener', () => {
   function advertisedWith(...addresses: string[]): string {
     const eth0 = addresses.map((address) => ({ address, family: 'IPv4', internal: address === '127.0.0.1' }))
     using _ = replaceIn(os, { networkInterfaces: () => ({ eth0 }), hostname: () => 'task-1' })
-    return addressOf('ws', '0.0.0.0', 7400, '/coord')
+    return dialAddressOf('ws', '0.0.0.0', 7400, '/coord')
   }
 
   it('is never a link-local address', () => {

@@ -4,7 +4,7 @@ import { oldestCompatibleLevel } from '../../../lib/core/zab/features.ts'
 import { OperatorServer } from '../../../lib/operator/server.ts'
 import type { Connection, ConnectionHandlers } from '../../../lib/ports/transport.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'
-import { encodeValue } from '../../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import type { Grant } from '../../../lib/remote/server/grant.ts'
 import type { Random } from '../../../lib/testing/random.ts'
 import { encodeHandshake, type HandshakeFrame, protocolVersion } from '../../../lib/wire/handshake.ts'
@@ -97,7 +97,7 @@ const clients: Visit = async ({ coord }, random, advance) => {
     const call = anyCall(random, cxid + 1)
     if (call.kind === 'write') cxid += 1
     client.call(random.chance(0.1) ? (mutated(call, random) as object) : call)
-    if (random.chance(0.05)) client.sendBytes(damaged(encodeValue({ kind: 'calls', calls: [call] }), random))
+    if (random.chance(0.05)) client.sendBytes(damaged(valueToBytes({ kind: 'calls', calls: [call] }), random))
     if (random.chance(0.5)) await advance(2)
   }
   await advance(5)
@@ -143,7 +143,7 @@ const operators: Visit = async ({ coord }, random, advance) => {
   new OperatorServer(coord).serveChannel(frameChannel(connection), 'ask')
   for (let id = 1; id < 6 && isOpen; id += 1) {
     const question = anyQuestion(random, id)
-    const bytes = encodeValue(random.chance(0.1) ? mutated(question, random) : question)
+    const bytes = valueToBytes(random.chance(0.1) ? mutated(question, random) : question)
     handlers?.frame(random.chance(0.1) ? damaged(bytes, random) : bytes)
     await advance(1)
   }
@@ -181,7 +181,7 @@ function encoded(frame: unknown): Uint8Array {
   try {
     return encodeHandshake(frame as HandshakeFrame)
   } catch {
-    return encodeValue([1, 2])
+    return valueToBytes([1, 2])
   }
 }
 

@@ -8,20 +8,20 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { clientMessage } from '../../../lib/remote/protocol/client-messages.ts'
 import { decodeAs } from '../../../lib/remote/protocol/shaped-reading.ts'
-import { decodeValue, encodeValue } from '../../../lib/remote/protocol/value-bytes.ts'
+import { valueFromBytes, valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { installed } from '../../released/build.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { damaged, mutated } from './mutations.ts'
 
-const current = { encodeValue, decodeValue, decodeAs }
+const current = { valueToBytes, valueFromBytes, decodeAs }
 type Codec = typeof current
 
 /** The release does not export its codec, so this imports a copy of the codec's chunk with an added export. */
 async function releasedCodec(): Promise<Codec> {
   const chunks = join(installed('0.5.0'), 'dist/lib/chunks')
   const copy = join(chunks, `codec-${process.pid}.js`)
-  const added = 'export default { encodeValue: encodeValue2, decodeValue: decodeValue2, decodeAs }'
+  const added = 'export default { valueToBytes: encodeValue2, valueFromBytes: decodeValue2, decodeAs }'
   writeFileSync(copy, `${readFileSync(join(chunks, 'LADBJJTL.js'), 'utf8')}\n${added}`)
   try {
     return ((await import(pathToFileURL(copy).href)) as { default: Codec }).default
@@ -101,13 +101,13 @@ describe('the codec, compared with that of 0.5.0', () => {
   }
 
   function compareDecoding(bytes: Uint8Array): void {
-    compare((codec) => codec.decodeValue(bytes))
+    compare((codec) => codec.valueFromBytes(bytes))
     compare((codec) => decodeCalls(codec, bytes))
   }
 
   it('decodes the unchanged samples', () => {
-    assert.deepStrictEqual(decodeValue(released.encodeValue(messages)), messages)
-    assert.deepStrictEqual(decodeCalls(current, released.encodeValue(callFrame)), callFrame)
+    assert.deepStrictEqual(valueFromBytes(released.valueToBytes(messages)), messages)
+    assert.deepStrictEqual(decodeCalls(current, released.valueToBytes(callFrame)), callFrame)
   })
 
   for (const seed of seedsToRun(3))
@@ -116,21 +116,21 @@ describe('the codec, compared with that of 0.5.0', () => {
       for (let round = 0; round < 200; round += 1) {
         const valid = random.pick(messages)
         const message = random.chance(0.5) ? mutated(valid, random, 3) : rearranged(valid, random)
-        compare((codec) => codec.encodeValue(message))
-        compareDecoding(encodeValue(message))
-        compareDecoding(damaged(encodeValue(valid), random))
+        compare((codec) => codec.valueToBytes(message))
+        compareDecoding(valueToBytes(message))
+        compareDecoding(damaged(valueToBytes(valid), random))
       }
     })
 
   it('agrees on messages that are truncated at any byte', () => {
-    for (const bytes of messages.map(encodeValue))
+    for (const bytes of messages.map(valueToBytes))
       for (let length = 0; length < bytes.length; length += 1) compareDecoding(bytes.slice(0, length))
   })
 
   it('agrees on the nesting limit', () => {
-    let bytes = encodeValue(stat)
+    let bytes = valueToBytes(stat)
     for (let depth = 0; depth < 70; depth += 1) {
-      bytes = Uint8Array.of(...encodeValue({ type: 0, stat: 0 }).subarray(0, -1), ...bytes)
+      bytes = Uint8Array.of(...valueToBytes({ type: 0, stat: 0 }).subarray(0, -1), ...bytes)
       compareDecoding(bytes)
     }
   })
@@ -138,6 +138,6 @@ describe('the codec, compared with that of 0.5.0', () => {
   it('agrees wherever a field name meets the end of the encoder’s buffer', () => {
     const padding = Array.from({ length: 4 }, () => new Uint8Array(16_330))
     for (let length = 0; length < 220; length += 1)
-      compare((codec) => codec.encodeValue([padding, new Uint8Array(length), stat]))
+      compare((codec) => codec.valueToBytes([padding, new Uint8Array(length), stat]))
   })
 })

@@ -8,7 +8,7 @@ import { codecOf, type ValueCodec } from '../../../lib/api/values/values.ts'
 import { Client, RenewingSession } from '../../../lib/coord/client.ts'
 import type { Coord } from '../../../lib/coord/coord.ts'
 import { MemberProxy } from '../../../lib/member-proxy/member-proxy.ts'
-import { viewOf } from '../../../lib/member-proxy/member-view.ts'
+import { memberViewOf } from '../../../lib/member-proxy/member-view.ts'
 import { OperatorClient } from '../../../lib/operator/operator-client.ts'
 import { OperatorServer } from '../../../lib/operator/server.ts'
 import type { Clock } from '../../../lib/ports/clock.ts'
@@ -163,7 +163,7 @@ describe('malformed replies', () => {
           onMessage: () => {},
         })
         proxy.view.onJoined()
-        const view = viewOf(1, member, [{ ...member.self, isVoter: true, isLinked: true }])
+        const view = memberViewOf(1, member, [{ ...member.self, isVoter: true, isLinked: true }])
         await world.scheduler.advance(1)
         for (const message of [null, ...Array.from({ length: 40 }, () => mutated(view, random)), view]) {
           host?.send(message)

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { featureLevel } from '../../../lib/core/zab/features.ts'
 import type { MemberView } from '../../../lib/member-proxy/member-view.ts'
-import { encodeValue } from '../../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import { HostServer } from '../../../lib/share/host-server.ts'
 import { channelToNonHost } from '../../../lib/share/socket-channel.ts'
 import type { Random } from '../../../lib/testing/random.ts'
@@ -31,7 +31,7 @@ const greetings = [
 
 /** Encodes a message with a length prefix, occasionally corrupting either. */
 function framed(message: unknown, random: Random): Uint8Array {
-  const bytes = encodeValue(message)
+  const bytes = valueToBytes(message)
   const sent = random.chance(0.1) ? damaged(bytes, random) : bytes
   const head = Buffer.alloc(4)
   head.writeUInt32BE(random.chance(0.05) ? random.pick([0, 2 ** 24, 2 ** 24 + 1, 2 ** 32 - 1]) : sent.length)

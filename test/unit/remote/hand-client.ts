@@ -5,7 +5,7 @@ import type { CallResult } from '../../../lib/ports/session-link.ts'
 import type { Connection, ConnectionHandlers } from '../../../lib/ports/transport.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'
 import type { ItemFrame, MemberMessage } from '../../../lib/remote/protocol/protocol.ts'
-import { decodeValue, encodeValue } from '../../../lib/remote/protocol/value-bytes.ts'
+import { valueFromBytes, valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import { fullGrant, type Grant } from '../../../lib/remote/server/grant.ts'
 import { RemoteHost } from '../../../lib/remote/server/remote-host.ts'
 
@@ -30,7 +30,7 @@ export class HandClient {
       open: (handlers) => {
         this.#handlers = handlers
       },
-      send: (frame) => void this.messages.push(decodeValue(frame) as MemberMessage),
+      send: (frame) => void this.messages.push(valueFromBytes(frame) as MemberMessage),
       close: (reason = 'closed') => {
         if (this.ended !== undefined) return
         this.ended = reason
@@ -46,7 +46,7 @@ export class HandClient {
   }
 
   send(message: unknown): void {
-    this.sendBytes(encodeValue(message))
+    this.sendBytes(valueToBytes(message))
   }
 
   greet(opening: object = {}, hello: object = {}): void {

@@ -4,7 +4,7 @@ import { featureLevel, oldestCompatibleLevel } from '../../../lib/core/zab/featu
 import type { MemberView } from '../../../lib/member-proxy/member-view.ts'
 import type { StopVerdict } from '../../../lib/operator/shapes.ts'
 import type { Channel } from '../../../lib/remote/protocol/channel.ts'
-import { encodeValue } from '../../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import { HostServer } from '../../../lib/share/host-server.ts'
 import { type Ensemble, test } from '../../behaviour/semantics/fixture.ts'
 import { HandClient } from '../remote/hand-client.ts'
@@ -27,7 +27,7 @@ const visitorOf = ({ coord }: Ensemble, reception: HostServer): HandClient =>
 
 /** Encodes the message with an extra field that exceeds the nesting limit. */
 function withDeepField(message: object): Uint8Array {
-  const bytes = encodeValue({ ...message, later: 0 })
+  const bytes = valueToBytes({ ...message, later: 0 })
   return Buffer.concat([bytes.subarray(0, -1), Buffer.alloc(100, 0x81), Uint8Array.of(0)])
 }
 

@@ -8,7 +8,7 @@ import { connect } from 'embedded-coord/client'
 import { WebSocket } from 'ws'
 import { clientLimits } from '../../../../adapters/clients/limits.ts'
 import { subprotocol } from '../../../../adapters/clients/web-socket.ts'
-import { encodeValue } from '../../../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../../../lib/remote/protocol/value-bytes.ts'
 import { memoryOf } from '../../../../lib/remote/server/member-memory.ts'
 import { rejectsWithCause } from '../../../support/stalls.ts'
 import { until } from '../../../support/until.ts'
@@ -87,7 +87,7 @@ describe('serveClients with resource limits', () => {
         ended += 1
       })
       await once(client, 'open')
-      client.send(encodeValue({ ...hello, opening }))
+      client.send(valueToBytes({ ...hello, opening }))
       // Wait for the welcome and the session state.
       await once(client, 'message')
       await new Promise((resolve) => client.send(part, { fin: false }, resolve))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { clientMessage, isCallFrame, isHello } from '../../../../lib/remote/protocol/client-messages.ts'
 import { decodeAs as decodeAsInSteps } from '../../../../lib/remote/protocol/shaped-reading.ts'
-import { encodeValue } from '../../../../lib/remote/protocol/value-bytes.ts'
+import { valueToBytes } from '../../../../lib/remote/protocol/value-bytes.ts'
 
 const frame = (calls: unknown, rest: object = {}) => ({ kind: 'calls', calls, received: 3, sentAt: 1.5, ...rest })
 const write = { kind: 'write', id: 1, cxid: 1 }
@@ -40,23 +40,23 @@ function zeros(count: number): Buffer {
 describe('schema-driven message decoding @slow', () => {
   it('decodes a message incrementally and returns the original value', () => {
     for (const message of frames) {
-      const bytes = encodeValue(message)
+      const bytes = valueToBytes(message)
       assert.deepStrictEqual(inSteps(bytes).value, message)
       assert.ok(isCallFrame(message))
     }
-    assert.ok(inSteps(encodeValue(frames[1])).steps > 10)
+    assert.ok(inSteps(valueToBytes(frames[1])).steps > 10)
   })
 
   it('drops unknown fields at any depth', () => {
     const deep = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
     const strange = { later: [{ a: [1n, deep] }, null], ['x'.repeat(100)]: 1, constructor: 2, ü: 3 }
     const call = { ...strange, ...write, operation: { ...strange, type: 'delete', path: '/', version: -1 } }
-    const found = inSteps(encodeValue({ ...strange, ...frame([call]) })).value
+    const found = inSteps(valueToBytes({ ...strange, ...frame([call]) })).value
     assert.deepStrictEqual(found, frame([{ ...write, operation: { type: 'delete', path: '/', version: -1 } }]))
     const link = 'ab'.repeat(16)
     const opening = { timeoutMs: 1, requestTimeoutMs: 1 }
     const hello = { kind: 'hello', version: 1, link, nextLink: link, opening, received: 0, sentAt: 1 }
-    const read = inSteps(encodeValue({ ...hello, opening: { ...opening, superDigest: 'x' } })).value
+    const read = inSteps(valueToBytes({ ...hello, opening: { ...opening, superDigest: 'x' } })).value
     assert.deepStrictEqual(read, hello)
     assert.ok(isHello(read))
   })
@@ -78,17 +78,17 @@ describe('schema-driven message decoding @slow', () => {
   })
 
   it('rejects a message that has the wrong shape or exceeds a limit', () => {
-    const long = Buffer.concat([encodeValue({ kind: 'calls' }).subarray(0, -6)])
+    const long = Buffer.concat([valueToBytes({ kind: 'calls' }).subarray(0, -6)])
     const bad: readonly Uint8Array[] = [
-      ...[undefined, 1, [], {}, { kind: 'other' }, { calls: [] }, { kind: 'calls', calls: {} }].map(encodeValue),
-      encodeValue(frame([[1]])),
-      encodeValue(frame(Array.from({ length: 0x4001 }, () => ({ kind: 'cancel', id: 1 })))),
-      encodeValue(frame([{ kind: 'cancel', id: 'x'.repeat(1_000) }])),
-      encodeValue(frame([{ kind: 'cancel', id: [] }])),
+      ...[undefined, 1, [], {}, { kind: 'other' }, { calls: [] }, { kind: 'calls', calls: {} }].map(valueToBytes),
+      valueToBytes(frame([[1]])),
+      valueToBytes(frame(Array.from({ length: 0x4001 }, () => ({ kind: 'cancel', id: 1 })))),
+      valueToBytes(frame([{ kind: 'cancel', id: 'x'.repeat(1_000) }])),
+      valueToBytes(frame([{ kind: 'cancel', id: [] }])),
       Uint8Array.of(0x9a, 0xff, 0xff, 0xff, 0xff),
       Uint8Array.of(0xba, 0xff, 0xff, 0xff, 0xff),
-      Buffer.concat([encodeValue(frame([])), Buffer.from([0])]),
-      encodeValue(frame([])).subarray(0, -1),
+      Buffer.concat([valueToBytes(frame([])), Buffer.from([0])]),
+      valueToBytes(frame([])).subarray(0, -1),
       long,
     ]
     for (const bytes of bad)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { decodeValue, encodeValue } from '../../../../lib/remote/protocol/value-bytes.ts'
+import { valueFromBytes, valueToBytes } from '../../../../lib/remote/protocol/value-bytes.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 
 const values: readonly (readonly [name: string, value: unknown])[] = [
@@ -17,14 +17,14 @@ const values: readonly (readonly [name: string, value: unknown])[] = [
 
 describe('the CBOR value codec', () => {
   for (const [name, value] of values) {
-    it(`round-trips ${name}`, () => assert.deepStrictEqual(decodeValue(encodeValue(value)), value))
+    it(`round-trips ${name}`, () => assert.deepStrictEqual(valueFromBytes(valueToBytes(value)), value))
   }
 
   it("encodes only a typed array's own bytes, not its whole buffer, and decodes them into a copy", () => {
     const view = new Uint8Array(1_000_000).subarray(10, 13)
-    const encoded = encodeValue(view)
+    const encoded = valueToBytes(view)
     assert.equal(encoded.length, 4)
-    const decoded = decodeValue(encoded) as Uint8Array
+    const decoded = valueFromBytes(encoded) as Uint8Array
     encoded.fill(9)
     assert.deepEqual(decoded, new Uint8Array(3))
   })
@@ -33,8 +33,8 @@ describe('the CBOR value codec', () => {
     const circle: unknown[] = []
     circle.push(circle)
     for (const value of [() => {}, Symbol('s'), new Date(), new Map(), circle])
-      assert.throws(() => encodeValue(value), TypeError)
-    assert.deepEqual(decodeValue(encodeValue('still works')), 'still works')
+      assert.throws(() => valueToBytes(value), TypeError)
+    assert.deepEqual(valueFromBytes(valueToBytes('still works')), 'still works')
   })
 
   it('rejects a declared length that exceeds the input, without allocating', () => {
@@ -54,23 +54,23 @@ describe('the CBOR value codec', () => {
       [0x1b, 0x00],
       Array.from({ length: 100_000 }, () => 0x81),
     ]
-    for (const bytes of bad) assert.throws(() => decodeValue(Uint8Array.from(bytes)), { code: 'COORD_PROTOCOL' })
+    for (const bytes of bad) assert.throws(() => valueFromBytes(Uint8Array.from(bytes)), { code: 'COORD_PROTOCOL' })
   })
 
   it('prevents prototype pollution', () => {
     const name = new TextEncoder().encode('__proto__')
     const bytes = Uint8Array.of(0xa1, 0x60 | name.length, ...name, 0xa1, 0x61, 0x78, 0x01)
-    assert.throws(() => decodeValue(bytes), { code: 'COORD_PROTOCOL' })
+    assert.throws(() => valueFromBytes(bytes), { code: 'COORD_PROTOCOL' })
   })
 
   it('returns a value or throws COORD_PROTOCOL for arbitrary input @slow', () => {
     const random = new Random(1, 'value bytes')
-    const message = encodeValue(values.slice(0, 5))
+    const message = valueToBytes(values.slice(0, 5))
     for (let round = 0; round < 4_000; round += 1) {
       const bytes = random.chance(0.5) ? random.bytes(random.between(1, 20)) : message.slice(0, 300)
       if (bytes.length === 300) bytes[random.between(0, 299)] = random.between(0, 255)
       try {
-        decodeValue(bytes)
+        valueFromBytes(bytes)
       } catch (error) {
         assert.equal((error as { code?: string }).code, 'COORD_PROTOCOL', String(error))
       }
