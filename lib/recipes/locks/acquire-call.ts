@@ -2,6 +2,10 @@
  * Chooses the route of a semaphore's `acquire` call: a lease at once, or the wait queue. The choice affects only
  * fairness and speed, because semaphore.ts validates the leases of every route.
  *
+ * The calls that a session makes together, as in `Promise.all`, form a burst and take the same route. Each call may
+ * begin an attempt to take a lease at once. Its `Burst` (burst.ts) then decides: it calls `skip` on every call if all
+ * can keep their leases, and `join` otherwise.
+ *
  * Invariant: the calls of one session that find no room enqueue in the order of the calls.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
@@ -13,15 +17,19 @@ import type { Lock } from './held.ts'
 import { longQueueMin } from './wait-queue-order.ts'
 
 /**
- * A semaphore is roomy if it has this many permits for each call of a burst. Beside a lock, its calls deadlock only if
- * that many later waiters for the lock take all permits during one attempt.
+ * A semaphore is roomy if it has at least this many permits for each call that a burst makes on it.
+ *
+ * A burst that also requests a lock enters the lock's wait queue immediately. If its attempt to take a lease then
+ * fails, it may get the lock while later waiters for that lock hold all permits, which is a deadlock. Such a burst
+ * therefore skips the wait queues only of roomy semaphores. The deadlock is unlikely there, because the later waiters
+ * would have to take at least this many permits during that one attempt.
  */
 const roomyPermitsMin = 16
 
 /** The permits that a session needs on one path, up to the end of a burst. */
 export interface Demand {
   readonly burst: Burst
-  /** The numbers of the earlier calls that had and had not enqueued when the burst began. */
+  /** How many of the session's unfinished calls had enqueued when the burst began, and how many had not. */
   readonly queued: number
   readonly unqueued: number
   /** The number of the burst's own calls. */
@@ -42,6 +50,7 @@ class SessionCalls {
   count = 0
   /** Whether calls enqueue without trying first. It outlasts the calls, because contention usually does. */
   mustEnqueue = false
+  /** The demand of the most recent burst on this path. */
   latest: Demand | undefined
   #queued = 0
 
@@ -92,6 +101,7 @@ export async function acquireLease(context: RecipeContext, path: string, request
   }
 }
 
+/** One `acquire` call. Only its `Burst` calls `noteNoRoom`, `skip` and `join`. */
 class AcquireCall implements BurstCall {
   /** A call leaves `undecided` once, when its burst is decided or its signal aborts. */
   state: 'undecided' | 'skipped' | 'queued' | 'aborted' = 'undecided'
@@ -102,6 +112,7 @@ class AcquireCall implements BurstCall {
   readonly #enqueue: LeaseRequest['enqueue']
   readonly #unsubscribe: () => void
   #resolve: (lease: Lock | Promise<Lock>) => void = () => {}
+  /** The lease that the attempt has taken. The caller receives it only if the burst skips the wait queues. */
   #lease: Lock | undefined
 
   constructor(calls: SessionCalls, demand: Demand, { permits, signal, takeAtOnce, enqueue }: LeaseRequest) {
@@ -111,7 +122,7 @@ class AcquireCall implements BurstCall {
     this.result = new Promise((resolve) => {
       this.#resolve = resolve
     })
-    // Many concurrent calls enqueue, which needs fewer outstanding requests.
+    // If the session has many concurrent calls, make no attempt, because enqueueing needs fewer outstanding requests.
     if (demand.burst.isTrying && !calls.mustEnqueue && calls.count <= Math.min(permits, longQueueMin))
       this.attempt = takeAtOnce(demand, calls.count === 1).then(
         (lease) => (this.#lease = lease),
@@ -125,14 +136,17 @@ class AcquireCall implements BurstCall {
     return this.state === 'undecided' && (this.#lease === undefined || this.#calls.mustEnqueue)
   }
 
+  /** Called if a burst of several calls must enqueue. The session's other calls on this path then enqueue too. */
   noteNoRoom(): void {
     if (this.attempt !== undefined) this.#calls.noteContention(true)
   }
 
+  /** Skips the wait queue: the caller receives the lease that the attempt has taken. */
   skip(): void {
     if (this.#enter('skipped')) this.#resolve(this.#lease as Lock)
   }
 
+  /** Joins the wait queue, and releases any lease that the attempt takes. */
   join(): void {
     if (!this.#enter('queued')) return
     // The attempt may still be in flight. It never rejects, and neither does a release.
@@ -148,6 +162,7 @@ class AcquireCall implements BurstCall {
     throw abortError(signal)
   }
 
+  /** Returns false if the call is already decided or aborted. */
   #enter(state: 'skipped' | 'queued'): boolean {
     if (this.state !== 'undecided') return false
     this.state = state
