@@ -1,10 +1,14 @@
 /** Runs one situation with one interruption at one step, and checks the invariants that hold for every call. */
+
 import { getEventListeners } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { promiseHooks } from 'node:v8'
+import { OpenHandles } from '../../../../lib/api/open-handles.ts'
+import type { RecipeContext } from '../../../../lib/api/recipe-context.ts'
 import type { WaitOptions } from '../../../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../../../lib/index.ts'
 import type { Timer } from '../../../../lib/ports/clock.ts'
+import { replaced } from '../../../support/system-faults.ts'
 import { uncaughtDuring } from '../../../support/uncaught.ts'
 import { allowed } from './exceptions.ts'
 import { type Interruption, planted, type Step } from './interruptions.ts'
@@ -242,7 +246,7 @@ export class Trial {
       )
     const before = { timers: this.#timers.size, watches: stage.watchCount, ids: sessions().map(({ id }) => id) }
     return () => {
-      const { owner, session } = a.recipeContext()
+      const { session } = a.recipeContext()
       const { running, keptNodes } = session.callbacks
       const found = {
         'an ephemeral node': sessions().some(({ ephemerals }) =>
@@ -252,7 +256,7 @@ export class Trial {
           !this.plan.mayLeaveSession && sessions().some(({ id }) => !before.ids.includes(id) && id !== root.session.id),
         'a watch': stage.watchCount > before.watches,
         'a timer': !hangs && this.#timers.size > before.timers,
-        'a handle': [...(owner as Set<object>)].some((handle) => handle.constructor !== Object),
+        'a handle': [...handlesOf(a.recipeContext())].some((handle) => handle.constructor !== Object),
         'a running callback': !hangs && root.state !== 'closed' && running + keptNodes !== 0,
         'an abort listener': getEventListeners(this.#controller.signal, 'abort').length > 0,
       }
@@ -282,4 +286,20 @@ async function hasPersistentNode(client: Client, path = ''): Promise<boolean> {
     if (isPersistent || (await hasPersistentNode(client, child))) return true
   }
   return false
+}
+
+/** A context hides its owner's handles, so this observes from which set a disowned handle is deleted. */
+function handlesOf(context: RecipeContext): ReadonlySet<object> {
+  const sets: OpenHandles[] = []
+  using _spy = replaced(
+    OpenHandles.prototype,
+    'delete',
+    (original) =>
+      function (this: OpenHandles, handle) {
+        sets.push(this)
+        return original.call(this, handle)
+      },
+  )
+  context.own({ [Symbol.asyncDispose]: async () => {} })()
+  return sets[0] as OpenHandles
 }
