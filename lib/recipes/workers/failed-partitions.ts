@@ -11,6 +11,9 @@ import type { Assignment, WorkersState } from './workers-tree.ts'
  */
 const proofMs = { min: 30_000, max: 300_000 } as const
 
+/** Whether an attempt has lasted longer than a broken worker needs to fail. */
+export const isLongRun = (ranMs: number): boolean => ranMs >= proofMs.max
+
 interface Suspect {
   /** The tasks that count against the worker, in the order in which this master first saw them fail there. */
   readonly tasks: Map<string, { readonly at: number; readonly ranMs: number }>
@@ -34,13 +37,13 @@ export class FailedPartitions {
   /** Notes that a task's latest attempt has failed after `ranMs`. Returns the worker if the task counts against it. */
   track(task: string, worker: string, ranMs: number, now: number): string | undefined {
     // A failure after a long run is a new one, which an earlier proof does not excuse.
-    if (this.#workers.get(task) !== worker || ranMs >= proofMs.min) {
+    if (this.#workers.get(task) !== worker || isLongRun(ranMs)) {
       this.forget(task)
       this.#workers.set(task, worker)
       const suspect: Suspect = this.#suspects.get(worker) ?? { tasks: new Map() }
       this.#suspects.set(worker, suspect)
       suspect.tasks.set(task, { at: now, ranMs })
-      suspect.hasRunLong ||= ranMs >= proofMs.max
+      suspect.hasRunLong ||= isLongRun(ranMs)
     }
     return this.#suspects.get(worker)?.tasks.has(task) === true ? worker : undefined
   }

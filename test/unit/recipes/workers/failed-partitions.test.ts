@@ -219,6 +219,24 @@ describe('a healthy worker with bad partitions @slow', () => {
     assert.equal(fleet.counts.running, 7)
   })
 
+  for (const [partitions, count, afterMs, running] of [
+    [3, 1, 0, 3],
+    [6, 2, 310_000, 5],
+  ] as const)
+    it(`exchanges a partition if it alone cannot run ${count} of ${partitions}, after ${afterMs} ms`, async () => {
+      let bad: readonly number[] = []
+      let name = ''
+      await using fleet = await createFleet({}, (shard, worker) => worker === name && bad.includes(shard))
+      const [first, second] = [await fleet.start(), await fleet.start()]
+      await fleet.partition(partitions)
+      await fleet.ensemble.advance(afterMs)
+      const smaller = first.tasks.length < second.tasks.length ? first : second
+      name = smaller === first ? 'worker-1' : 'worker-2'
+      bad = shardsOf(smaller).slice(0, count)
+      await fleet.recheck(5000)
+      assert.equal(fleet.counts.running, running)
+    })
+
   it('takes a partition for which no other worker has room', async () => {
     await using fleet = await createFleet({ attempts: 1 }, (shard) => shard === 0)
     await fleet.start({ capacity: 1 })
