@@ -146,12 +146,22 @@ describe('canStop beside a stalled store @slow', () => {
 })
 
 describe('a requested change beside a stalled store @slow', () => {
-  it('keeps a working voter when the voters shrink', async () => {
+  it('neither keeps nor replaces a stalled leader as the only voter', async () => {
     await using stage = await start()
     await stage.stall([stage.leader])
-    await stage.ensemble.until(stage.follower.reconfigure({ voters: 1 }))
+    await assert.rejects(stage.ensemble.until(stage.follower.reconfigure({ voters: 1 })), {
+      message: named(stage.leader),
+    })
     await stage.ensemble.until(stage.other.create('/after'))
-    assert.equal(votersOf(stage.other).length, 1)
+    assert.equal(votersOf(stage.other).length, 3)
+  })
+
+  it('returns the last seat to a briefly stalled leader if both followers leave', async () => {
+    await using stage = await start()
+    await stage.stall([stage.leader], 13_000, 11_500)
+    for (const coord of [stage.follower, stage.other]) await stage.ensemble.until(coord.leave())
+    await stage.ensemble.until(stage.leader.create('/after'))
+    assert.deepEqual(votersOf(stage.leader), namesOf(stage.leader))
   })
 
   it('is rejected with the names if the new voters would need those stores', async () => {
