@@ -3,7 +3,7 @@ export const exceptions = {
   lateSecond: ['lib/coord/client.ts', 'A timeout can be up to a second late'],
   releaseWaits: [
     'timeouts',
-    'In an outage, it can take `requestTimeoutMs`, which also delays `withLock` and `runOnce`',
+    'In an outage, it can take [10 s by default](#during-an-outage), which also delays `withLock` and `runOnce`',
   ],
   emptySession: ['lib/coord/client.ts', 'An aborted `openSession` can leave an empty session until it expires.'],
   handoverOverruns: ['queues', 'a `take` can exceed its timeout by up to `requestTimeoutMs`'],
