@@ -237,6 +237,24 @@ describe('a healthy worker with bad partitions @slow', () => {
       assert.equal(fleet.counts.running, running)
     })
 
+  it('exchanges a partition that it alone cannot run, even if another worker has once failed it', async () => {
+    let isBad = (_shard: number, _worker: string): boolean => false
+    await using fleet = await createFleet({ attempts: 5 }, (shard, worker) => isBad(shard, worker))
+    await fleet.start()
+    await fleet.partition(3)
+    isBad = () => true
+    await fleet.recheck(10)
+    let unreachable: number | undefined
+    isBad = (shard, worker) => {
+      if (worker === 'worker-2') unreachable ??= shard
+      return worker === 'worker-2' && shard === unreachable
+    }
+    await fleet.ensemble.advance(5000)
+    await fleet.start()
+    await fleet.ensemble.advance(20_000)
+    assert.deepEqual([typeof unreachable, fleet.counts.running], ['number', 3])
+  })
+
   it('takes a partition for which no other worker has room', async () => {
     await using fleet = await createFleet({ attempts: 1 }, (shard) => shard === 0)
     await fleet.start({ capacity: 1 })
