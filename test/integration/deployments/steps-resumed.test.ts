@@ -55,7 +55,9 @@ describe('a random workflow that a release has suspended', () => {
       const parts: Plan[] = [planOf(new Random(seed, 'steps'), 's', 4, false), { kind: 'event', name: 'end', ms: 0 }]
       const plan: Plan = { kind: 'series', name: 'all', parts }
       const expected = await resume(current, plan)
-      for (const release of releasesSince('0.3.0'))
+      // 0.3.0 starts no step after a failure, so a nested step beside it hangs, and the job is never suspended.
+      const canHang = ['"nested"', '"flaky"'].every((kind) => JSON.stringify(plan).includes(kind))
+      for (const release of releasesSince(canHang ? '0.4.0' : '0.3.0'))
         assert.deepEqual(await resume(await released(release), plan), expected, release)
     })
 })
