@@ -72,7 +72,10 @@ export class Departure {
     const mustLeave = this.#mustLeave
     if (mustLeave) this.#leaveBudgetMs = leaveMs
     const budgetMs = Math.max(0, (this.#leaveBudgetMs ?? 0) - shutdown.pausedMs)
-    const limitMs = mustLeave ? shutdown.remainingMs + budgetMs : Math.max(shutdown.remainingMs, budgetMs)
+    // The only voter would take the quorum with it, so it also uses the time that its running work has left.
+    const isOnlyVoter = this.#isOnlyVoter
+    const limitMs =
+      mustLeave || isOnlyVoter ? shutdown.remainingMs + budgetMs : Math.max(shutdown.remainingMs, budgetMs)
     const departsAt = shutdown.clock.now() + limitMs
     // Slow application callbacks can delay closing the sessions and reconnecting to peers, so reserve time for leaving.
     shutdown.scheduleDeparture(limitMs, budgetMs / 2)
@@ -88,8 +91,9 @@ export class Departure {
     this.#hasQuorumLeft = !limit.aborted
     shutdown.end('depart')
 
-    // A member in another thread leaves only now. With a bootstrap lease, it reserves the time for that itself.
-    const leavingMs = budgetMs > 0 && !mustLeave ? departsAt - shutdown.clock.now() : 0
+    // A member in another thread leaves only now. With a bootstrap lease, it reserves the time for that itself. As the
+    // only voter, it uses its timeout twice, once for running work and once for leaving.
+    const leavingMs = budgetMs > 0 && !mustLeave ? (departsAt - shutdown.clock.now()) / (isOnlyVoter ? 2 : 1) : 0
     // Closing the member settles every call that is still pending.
     await this.#closeMember(Math.max(shutdown.remainingMs, leavingMs))
     await sessionsClosed
@@ -107,6 +111,12 @@ export class Departure {
   get #mustLeave(): boolean {
     if (this.#member.bootstrapLease === undefined || this.#coord.failure !== undefined) return false
     return this.#member.status?.serving === true || this.#view.members.some(({ id }) => id === this.#view.id)
+  }
+
+  /** Whether this member is the only voter, and other members depend on it. */
+  get #isOnlyVoter(): boolean {
+    const { id: own, members } = this.#view
+    return members.length > 1 && members.every(({ id, voter }) => voter === (id === own))
   }
 
   #closeMember(timeoutMs: number): Promise<void> {

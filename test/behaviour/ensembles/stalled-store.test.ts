@@ -156,12 +156,30 @@ describe('a requested change beside a stalled store @slow', () => {
     assert.equal(votersOf(stage.other).length, 3)
   })
 
-  it('returns the last seat to a briefly stalled leader if both followers leave', async () => {
+  for (const remainingMs of [1500, 3500])
+    for (const [sick, first] of [
+      ['leader', 'follower'],
+      ['follower', 'leader'],
+    ] as const)
+      it(`returns the last seat to a ${sick} that stalls for another ${remainingMs} ms while the others leave`, async () => {
+        await using stage = await start()
+        await stage.stall([stage[sick]], 11_500 + remainingMs, 11_500)
+        for (const coord of [stage[first], stage.other]) await stage.ensemble.until(coord.leave())
+        await stage.ensemble.until(stage[sick].create('/after'))
+        assert.deepEqual(votersOf(stage[sick]), namesOf(stage[sick]))
+      })
+
+  it('lets the last voter stop within twice its timeout if the stall does not end', async () => {
     await using stage = await start()
-    await stage.stall([stage.leader], 13_000, 11_500)
-    for (const coord of [stage.follower, stage.other]) await stage.ensemble.until(coord.leave())
-    await stage.ensemble.until(stage.leader.create('/after'))
-    assert.deepEqual(votersOf(stage.leader), namesOf(stage.leader))
+    const { ensemble, leader, follower, other } = stage
+    await stage.stall([leader])
+    await ensemble.until(follower.leave())
+    const codes: string[] = []
+    other.member.on('warning', (_, code) => codes.push(code))
+    const began = ensemble.now
+    await ensemble.until(other.leave())
+    assert.ok(ensemble.now - began <= 4100, `${ensemble.now - began} ms`)
+    assert.ok(codes.includes('COORD_WARN_LEAVE_FAILED'))
   })
 
   it('is rejected with the names if the new voters would need those stores', async () => {
