@@ -1,4 +1,7 @@
-/** Takes the rules, exceptions and procedures of docs/guides/changing-your-application.md through a deploy and back. */
+/**
+ * Takes the rules, exceptions and procedures of docs/guides/changing-your-application.md through a deploy and back. The
+ * firing that an edit keeps needs a pause between the versions, so unit/recipes/schedules/edited-schedule.test.ts has it.
+ */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type Coord, CREATOR_ALL_ACL, OPEN_ACL } from '../../../lib/index.ts'
@@ -355,6 +358,16 @@ const rows: Readonly<Record<string, Row>> = {
       (process.version > 0 || log.push('start') === 1) && encoded(process).keyValue('users').set('1', { name: 'ann' }),
     observe: results(async (process) => Object(await encoded(process).keyValue('users').get('1')).name),
     expected: 'ann BAD_DATA+ann ann BAD_DATA+ann BAD_DATA',
+  },
+  'CBOR in a namespace for new data can be rolled back': {
+    observe: results(async ({ coord, version }) => {
+      const newData = coord.namespace('/workflows', { valueEncoding: 'cbor' })
+      if (version > 0) await newData.keyValue('users').set('1', new Date(0))
+      const users = coord.keyValue('users')
+      if (version > 0 || (await users.get('1')) === undefined) await users.set('1', 'ann')
+      return users.get('1')
+    }),
+    expected: 'ann',
   },
   'a step whose result is in CBOR rejects after the rollback': {
     start: (process, { log }) =>

@@ -27,6 +27,7 @@ function hang(storage: FileStorage): Disposable {
     [Symbol.dispose]() {
       method.mock.restore()
       for (const resume of held) resume()
+      assert.equal(held.length, 1, 'no commit may begin while another is pending')
     },
   }
 }

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
 import { runInThisContext } from 'node:vm'
+import { Server } from 'socket.io'
 import { sessionStore } from '../../../adapters/session-store/index.ts'
+import { createAdapter } from '../../../adapters/socket.io/index.ts'
 import { type AclEntry, type Client, CREATOR_ALL_ACL, OPEN_ACL } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { blocksOf, textOf } from '../../repo/docs/pages.ts'
@@ -21,11 +23,18 @@ type Children = 'protected' | 'open' | 'none'
 const saveSession: Use = (client, options) =>
   promisify((done: (error?: unknown) => void) => sessionStore(client, options).set('id', { user: 'ann' }, done))()
 
+const broadcast: Use = async (client, options) => {
+  const io = new Server({ adapter: createAdapter(client, options) })
+  await io.sockets.adapter.init()
+  io.emit('news')
+}
+
 const recipes: Readonly<Record<string, readonly [path: string, children: Children, use: Use]>> = {
   jobs: ['/jobs/a', 'protected', (client, options) => client.jobs('a', options).submit(1)],
   'jobs, with a worker': ['/jobs/a', 'open', (client, options) => client.jobs('a', options).work(nothing)],
   keyValue: ['/key-value/a', 'protected', (client, options) => client.keyValue('a', options).set('b', 1)],
   sessionStore: ['/sessions', 'open', saveSession],
+  'the Socket.IO adapter': ['/socket.io', 'open', broadcast],
   topic: ['/a', 'open', (client, options) => client.topic('/a', options).publish(1)],
   queue: ['/a', 'open', (client, options) => client.queue('/a', options).put(1)],
   priorityQueue: ['/a', 'open', (client, options) => client.priorityQueue('/a', options).put(1, { priority: 1 })],
@@ -94,6 +103,34 @@ describe('a recipe whose node has an ACL @slow', () => {
       assert.notEqual(await ensemble.until(childrenWith('recipeAcl')), 'open')
       if (name !== 'services') assert.notEqual(await ensemble.until(childrenWith('acl')), 'open')
     })
+
+  it('leaves new jobs open if the queue was in use before it got the ACL', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const read = async (): Promise<unknown> => {
+      await coord.addAuth('digest', 'payroll:a password')
+      await coord.jobs('a').submit(Uint8Array.of(1))
+      await coord.setAcl('/jobs/a', acl)
+      await coord.jobs('a').submit(Uint8Array.of(2), { id: 'later' })
+      const job = (await descendantsOf(coord, '/jobs/a')).find((path) => path.endsWith('later'))
+      return codeOf((await coord.openSession()).getData(String(job)))
+    }
+    assert.equal(await ensemble.until(read()), 'done')
+  })
+
+  it('can be deleted by anyone if its parent is open', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const outcomes = async (): Promise<unknown[]> => {
+      await coord.addAuth('digest', 'payroll:a password')
+      await coord.barrier('/barrier', { acl }).set()
+      await coord.counter('/counter', { acl }).add()
+      const guest = await coord.openSession()
+      const calls = ['/barrier', '/counter'].flatMap((path) => [guest.getData(path), guest.delete(path)])
+      return Promise.all(calls.map((call) => codeOf(call)))
+    }
+    assert.deepEqual(await ensemble.until(outcomes()), ['COORD_NO_AUTH', 'done', 'COORD_NO_AUTH', 'done'])
+  })
 })
 
 /** A request of the application, for each recipe's path. `key` is the same in all processes of one deploy. */
