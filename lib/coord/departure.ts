@@ -73,9 +73,9 @@ export class Departure {
     if (mustLeave) this.#leaveBudgetMs = leaveMs
     const budgetMs = Math.max(0, (this.#leaveBudgetMs ?? 0) - shutdown.pausedMs)
     // The only voter would take the quorum with it, so it also uses the time that its running work has left.
-    const isOnlyVoter = this.#isOnlyVoter
+    const isOnlyVoterLeaving = !mustLeave && this.#leaveBudgetMs !== undefined && this.#isOnlyVoter
     const limitMs =
-      mustLeave || isOnlyVoter ? shutdown.remainingMs + budgetMs : Math.max(shutdown.remainingMs, budgetMs)
+      mustLeave || isOnlyVoterLeaving ? shutdown.remainingMs + budgetMs : Math.max(shutdown.remainingMs, budgetMs)
     const departsAt = shutdown.clock.now() + limitMs
     // Slow application callbacks can delay closing the sessions and reconnecting to peers, so reserve time for leaving.
     shutdown.scheduleDeparture(limitMs, budgetMs / 2)
@@ -92,10 +92,14 @@ export class Departure {
     shutdown.end('depart')
 
     // A member in another thread leaves only now. With a bootstrap lease, it reserves the time for that itself. As the
-    // only voter, it uses its timeout twice, once for running work and once for leaving.
-    const leavingMs = budgetMs > 0 && !mustLeave ? (departsAt - shutdown.clock.now()) / (isOnlyVoter ? 2 : 1) : 0
+    // only voter, it adds the time for leaving to its timeout, and the sum must fit into the time that is left.
+    const leftMs = departsAt - shutdown.clock.now()
+    const timeoutMs =
+      isOnlyVoterLeaving && !(member instanceof Member)
+        ? Math.max(0, leftMs / 2, leftMs - leaveMs)
+        : Math.max(shutdown.remainingMs, budgetMs > 0 && !mustLeave ? leftMs : 0)
     // Closing the member settles every call that is still pending.
-    await this.#closeMember(Math.max(shutdown.remainingMs, leavingMs))
+    await this.#closeMember(timeoutMs)
     await sessionsClosed
   }
 
