@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { ended, readmePrograms, runTogether, withFreePorts } from '../../repo/docs/together.ts'
+import { ended, readmePrograms, runTogether, withFreePorts, withoutSlowJoinWarning } from '../../repo/docs/together.ts'
 import { installPacked } from '../../support/install.ts'
 
 const folders = [
@@ -49,7 +49,10 @@ describe('the package on simulated macOS', () => {
       const file = `${index}.mjs`
       writeFileSync(join(folder, file), ready.code)
       if (program.processes > 1) await runTogether(ready, (args, env) => start([file, ...args], folder, env))
-      else assert.deepEqual(await ended(start([file], folder)), { code: 0, output: program.output })
+      else {
+        const { code, output } = await ended(start([file], folder))
+        assert.deepEqual([code, withoutSlowJoinWarning(output)], [0, program.output])
+      }
     }
   })
 

@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
-import { readmePrograms, runTogether, withFreePorts } from '../../repo/docs/together.ts'
+import { readmePrograms, runTogether, withFreePorts, withoutSlowJoinWarning } from '../../repo/docs/together.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
 import { crashHandlerSuite } from './crash-handlers.ts'
@@ -52,7 +52,10 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
       const start = commandOf(runtime, file)
       if (processes > 1)
         runs.push(runTogether(ready, (args, env) => project.spawn([...start, ...args], env, directory)))
-      else runs.push(project.run(start, {}, directory).then((printed) => assert.equal(printed, output)))
+      else
+        runs.push(
+          project.run(start, {}, directory).then((printed) => assert.equal(withoutSlowJoinWarning(printed), output)),
+        )
     }
     await Promise.all(runs)
   })

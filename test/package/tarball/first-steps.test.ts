@@ -6,7 +6,14 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ended, readmePrograms, runTogether, type TogetherProgram, withFreePorts } from '../../repo/docs/together.ts'
+import {
+  ended,
+  readmePrograms,
+  runTogether,
+  type TogetherProgram,
+  withFreePorts,
+  withoutSlowJoinWarning,
+} from '../../repo/docs/together.ts'
 import { installPacked, npm } from '../../support/install.ts'
 
 /** Converts a program to CommonJS, which has no top-level `await`. */
@@ -58,7 +65,10 @@ describe("the README's quick start programs", () => {
               timeout: 60_000,
             })
           if (processes > 1) await runTogether(ready[index] as TogetherProgram, start)
-          else assert.deepEqual(await ended(start([])), { code: 0, output })
+          else {
+            const { code, output: printed } = await ended(start([]))
+            assert.deepEqual([code, withoutSlowJoinWarning(printed)], [0, output])
+          }
         }
       })
     }

@@ -33,6 +33,10 @@ export const readmePrograms: readonly ReadmeProgram[] = [
   output: `${documentedOutput(code).join('\n')}\n`,
 }))
 
+/** Removes the warning that a correct program prints if a busy machine takes 3 s to open its store. Others remain. */
+export const withoutSlowJoinWarning = (output: string): string =>
+  output.replaceAll(/^\(node:\d+\) \[COORD_WARN_STILL_WAITING\] .*\n(?:\(Use `\w+ --trace-warnings .*\n)?/gm, '')
+
 export async function withFreePorts(code: string, processes: number): Promise<TogetherProgram> {
   const ports = await freePorts(processes)
   return { code: code.replaceAll(/\b740([1-9])\b/g, (port, index) => `${ports[index - 1] ?? port}`), ports }
