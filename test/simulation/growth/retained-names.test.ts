@@ -26,6 +26,11 @@ const bounded: Record<string, string> = {
   'jobs, delayed, replaced, cancelled': 'cancelled jobs are removed from an index in batches',
 }
 
+/** Metrics remember the first 100 paths of workers. With that list full, any further path that stays is a leak. */
+function fillWorkersMetrics(coord: Coord): void {
+  for (let index = 0; index < 100; index++) coord.workers(`/remembered/${index}`)
+}
+
 let lastCase = 100
 
 class Case {
@@ -77,6 +82,7 @@ describe('names that stay in memory', () => {
     const timing = { pingIntervalMs: 10_000, syncLimitMs: 40_000 }
     await using ensemble = await createTestEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 600_000, timing })
     const coord = ensemble.coords.find(({ member }) => member.role === 'follower') as Coord
+    fillWorkersMetrics(coord)
     const cases = Object.entries({ control, ...cycles }).map(([name, cycle]) => new Case(coord, name, cycle))
     for (const { number } of cases) await ensemble.until(coord.create(`/case${number}`))
     const growing = await findGrowth(async () => {
@@ -114,6 +120,7 @@ describe('names that stay in memory', () => {
     it(`do not accumulate while calls fail without a quorum${readOnly ? ', with readOnly' : ''}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', readOnly })
       const [coord, ...others] = ensemble.coords
+      fillWorkersMetrics(coord)
       const cases = Object.entries<(typeof outageCalls)[string]>({ control, ...outageCalls }).flatMap(([name, call]) =>
         // One call is aborted before the request timeout, and the other after it.
         [500, 25_000].map(
