@@ -8,7 +8,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
 import type { Plan } from './plan.ts'
-import { planOf } from './swarm.ts'
+import { earlyFaults, planOf } from './swarm.ts'
 import { Violation } from './violation.ts'
 
 const path = '/after-the-copy'
@@ -31,7 +31,7 @@ export function oldCopies(seed: number): Plan {
     // A member that keeps no log cannot tell whether a snapshot includes its entries.
     ensemble: { ...plan.ensemble, durable: Array(size).fill(true), tight: moment === 'lagging voter' ? {} : tight },
     chaosMs,
-    faults: plan.faults.filter((fault) => isEarly(fault) && fault.kind !== 'join'),
+    faults: earlyFaults(plan.faults, chaosMs),
     clients,
     holders: [],
     oldCopy: moment === 'faults' ? random.between(0, chaosMs) : moment,

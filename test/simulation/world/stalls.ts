@@ -7,7 +7,7 @@ import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine, World } from '../../../lib/testing/world.ts'
 import type { Plan } from './plan.ts'
-import { planOf } from './swarm.ts'
+import { earlyFaults, planOf } from './swarm.ts'
 import { Violation } from './violation.ts'
 
 const chaosMs = 5000
@@ -22,7 +22,7 @@ export function stalls(seed: number): Plan {
     seed,
     ensemble: { ...ensemble, durable, observers, tight },
     chaosMs,
-    faults: faults.filter(({ at, kind }) => at < chaosMs && kind !== 'join'),
+    faults: earlyFaults(faults, chaosMs),
     clients: [],
     holders: [],
     endsWithStalls: true,

@@ -428,3 +428,14 @@ function drawSub(random: Random): SubOperation {
     ? { type, path: random.pick(sequential), mode: random.pick(sequentialModes) }
     : { type, path, mode: random.pick(plainModes) }
 }
+
+/** The faults of a shorter plan without joins. Healing does not wake a process, so a pause must end with the plan. */
+export function earlyFaults(faults: readonly Fault[], endMs: number): Fault[] {
+  return faults
+    .filter(({ at, kind }) => at < endMs && kind !== 'join')
+    .map((fault) =>
+      fault.kind === 'pause' || fault.kind === 'suspend'
+        ? { ...fault, forMs: Math.min(fault.forMs, endMs - fault.at) }
+        : fault,
+    )
+}
