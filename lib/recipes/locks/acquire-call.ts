@@ -42,7 +42,7 @@ interface LeaseRequest {
   /** `isFirst` is set if the session has no other unfinished call on the path. */
   readonly takeAtOnce: (demand: Demand, isFirst: boolean) => Promise<Lock | undefined>
   /** Calls `onFirst` when the waiter becomes first, with whether there are more waiters than free permits. */
-  readonly enqueue: (onFirst: (isContended: boolean) => void) => Promise<Lock>
+  readonly enqueue: (onFirst: (isContended: boolean) => void, listsAtOnce: boolean) => Promise<Lock>
 }
 
 /** A session's unfinished calls on one path. */
@@ -147,12 +147,12 @@ class AcquireCall implements BurstCall {
   }
 
   /** Joins the wait queue, and releases any lease that the attempt takes. */
-  join(): void {
+  join(listsAtOnce = false): void {
     if (!this.#enter('queued')) return
     // The attempt may still be in flight. It never rejects, and neither does a release.
     void (this.#lease?.release() ?? this.attempt?.then((lease) => lease?.release()))
     this.#calls.noteQueued()
-    this.#resolve(this.#enqueue((isContended) => this.#calls.noteContention(isContended)))
+    this.#resolve(this.#enqueue((isContended) => this.#calls.noteContention(isContended), listsAtOnce))
   }
 
   async #abort(signal: AbortSignal): Promise<never> {

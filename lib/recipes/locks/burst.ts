@@ -25,7 +25,8 @@ export interface BurstCall {
   noteNoRoom(): void
   /** Only the first call of `skip` or `join` counts. */
   skip(): void
-  join(): void
+  /** With `listsAtOnce`, the session's first waiter lists its queue before any other call can join. */
+  join(listsAtOnce?: boolean): void
 }
 
 /** By session: the burst that takes further calls until the next microtask. */
@@ -80,12 +81,10 @@ export class Burst {
     if (calls.length > 1 && calls.some(({ mustJoin }) => mustJoin)) for (const call of calls) call.noteNoRoom()
     for (const burst of this.#earlier) await burst.#decided
     if (this.isTrying && !calls.some(({ mustJoin }) => mustJoin)) return this.#end('skipped')
-    for (const call of calls) {
-      call.join()
-      // Let the first waiter list its queue alone, so that it is served before it invites the others. Callers with a
-      // short timeout could otherwise all time out while they create their leases, again and again.
-      await Promise.resolve()
-    }
+    // Let the first waiter list its queue alone, so that it is served before it invites the others. Callers with a
+    // short timeout could otherwise all time out while they create their leases, again and again. Do not await the
+    // listing's microtask instead, because a burst of another session could then join between two calls.
+    for (const call of calls) call.join(true)
     this.#end('joined')
   }
 

@@ -1,6 +1,7 @@
 /** Leases and locks that a session requests together, on several paths. */
 import assert from 'node:assert/strict'
-import { type Client, type Coord, type Lock, OPEN_ACL } from '../../../../lib/index.ts'
+import { type Client, type Coord, type Lock, OPEN_ACL, type Session } from '../../../../lib/index.ts'
+import { semaphore } from '../../../../lib/recipes/index.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { VirtualFleet } from '../../remote/fleet.ts'
@@ -51,6 +52,29 @@ describe('a distant and a near process both finish if each requests', () => {
           await fleet.until(Promise.all(runs), 2000)
         }
       assert.deepEqual(await fleet.until(Promise.all([client.getEphemerals(), coord.getEphemerals()])), [[], []])
+    })
+})
+
+describe('two sessions of one member both finish if they request, in the same tick,', () => {
+  for (const [title, permits, ...requests] of [
+    ['most of one semaphore each', 4, ['/a', '/a', '/a'], ['/a', '/a', '/a']],
+    ['two semaphores in opposite orders', 1, ['/a', '/b'], ['/b', '/a']],
+  ] as const)
+    test(title, async ({ fleet, coord }) => {
+      const sessions = await fleet.until(Promise.all([coord.openSession(), coord.openSession()]))
+      const run = async (session: Session, paths: readonly string[]): Promise<void> => {
+        const leases = await Promise.all(paths.map((path) => semaphore(session, path, permits).acquire()))
+        await fleet.sleep(20)
+        await Promise.all(leases.map((held) => held.release()))
+      }
+      // The calls of the first round try to take their leases at once, and those of the second join without trying.
+      for (let round = 0; round < 2; round += 1) {
+        const earlier = await fleet.until(Promise.all(requests[0].map((path) => lease(coord, path, permits))))
+        const runs = [run(sessions[0], requests[0]), run(sessions[1], requests[1])]
+        await fleet.advance(50)
+        await fleet.until(Promise.all([...runs, ...earlier.map((held) => held.release())]), 2000)
+      }
+      assert.deepEqual(await fleet.until(Promise.all(sessions.map((session) => session.getEphemerals()))), [[], []])
     })
 })
 
