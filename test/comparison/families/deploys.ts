@@ -139,10 +139,35 @@ function* stopChecks(): Iterable<Scenario> {
       }
 }
 
+/** Two of three voters leave while the store of the third is stalled, so the second leaves as the only voter. */
+function* scaleDowns(): Iterable<Scenario> {
+  for (const syncMs of [2, 14_500, 20_000])
+    yield {
+      name: `a scale-down to one voter | whose write takes ${syncMs} ms`,
+      async run(api, { seed }) {
+        await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true })
+        const [last, first, second] = ensemble.coords
+        await ensemble.until(first.transferLeadership(last.member.name))
+        await ensemble.advance(5000)
+        ensemble.slowDisk(last, syncMs)
+        void resultOf(() => last.create('/before'))
+        await ensemble.advance(100)
+        ensemble.slowDisk(last, 2)
+        await ensemble.advance(11_400)
+        const began = ensemble.now
+        for (const coord of [first, second]) await ensemble.until(coord.leave())
+        const times = { 'ms until both have left': Math.round(ensemble.now - began) }
+        await ensemble.advance(20_000)
+        return { times, results: { write: await ensemble.until(resultOf(() => last.create('/after'))) } }
+      },
+    }
+}
+
 export const scenarios = (): Iterable<Scenario> => [
   ...partitions(),
   ...editedSchedules(),
   ...changedAttempts(),
   ...closingDuringRetries(),
   ...stopChecks(),
+  ...scaleDowns(),
 ]
