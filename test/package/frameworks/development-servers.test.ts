@@ -100,11 +100,11 @@ describe('a development server', () => {
   })
 
   // Nuxt 4 is built on nitropack 2.
-  for (const nitro of ['nitro@3', 'nitropack@2'])
+  for (const [nitro, sourceOption] of Object.entries({ 'nitro@3': 'serverDir', 'nitropack@2': 'srcDir' }))
     it(`nitro dev (${nitro}) rejects share, and keeps the data of storage across a reload`, async () => {
       await using project = new Project(installPacked(nitro))
       const [port] = (await freePorts(1)) as [number]
-      project.write('nitro.config.mjs', "export default { srcDir: '.', compatibilityDate: 'latest' }")
+      project.write('nitro.config.mjs', `export default { ${sourceOption}: '.', compatibilityDate: 'latest' }`)
       project.write('plugins/coord.js', nitroSnippet)
       project.write(
         'routes/index.js',
