@@ -82,6 +82,8 @@ describe('members with a small heap', () => {
   it('delete more znodes at once than their changes would fit in the heap', async () => {
     using folder = new TempFolder()
     await using children = new Children()
-    assert.ok((await run(children.add(await start(40, {}, folder.at('store'))), 'deleteMany')) < 10)
+    // With the 192 MiB young generation of Node.js 24, the result would depend on the speed of the garbage collector.
+    const child = children.add(await start(40, {}, folder.at('store'), containerEnv))
+    assert.ok((await run(child, 'deleteMany')) < 10)
   })
 })
