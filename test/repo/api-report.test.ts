@@ -177,8 +177,8 @@ describe('the public API compatibility report', () => {
     assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
   })
 
-  it('uses a release 0.11.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.11.0.txt')).digest('hex')
-    assert.equal(digest, 'bcf909721e47d3ed991ddb9b326f8144f214cfc15039ea78c13bdbc6cddb7478')
+  it('uses a release 0.12.0 baseline file that matches its recorded checksum', () => {
+    const digest = createHash('sha256').update(readFileSync('api/0.12.0.txt')).digest('hex')
+    assert.equal(digest, 'c092f3fd5b7744b9f268ed4c3a7e6c2b7eabdd85a5ab0762dbb530500f96d919')
   })
 })
