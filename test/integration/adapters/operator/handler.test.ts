@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, request as send } from 'node:http'
 import { buffer } from 'node:stream/consumers'
+import { deserialize, serialize } from 'node:v8'
 import type { Coord } from 'embedded-coord'
 import { digestId, joinEnsemble } from 'embedded-coord'
 import {
@@ -251,6 +252,20 @@ describe('the dashboard handler', () => {
         assert.equal((await ask(`${url}?ask=data&path=/config`)).status, 403)
       }
       assert.throws(() => operatorPage(coord, { values: { without: 'card' } as never }), /a list of names/)
+    })
+
+    it('hides a binary job value only if it has fields to redact', async () => {
+      const valueEncoding = { name: 'v8', encode: serialize, decode: deserialize }
+      const { id } = await coord.namespace('/', { valueEncoding }).jobs('paid-v8').submit({ card: '4711' })
+      const hex = Buffer.from('4711').toString('hex')
+      for (const [without, isShown] of [
+        [['card'], false],
+        [[], true],
+      ] as const) {
+        const url = await served('look', { values: { without } })
+        for (const query of ['ask=jobs', `ask=job&id=${id}`, `ask=jobs&search=${hex}`])
+          assert.equal((await ask(`${url}?name=paid-v8&${query}`)).text.includes(hex), isShown, query)
+      }
     })
 
     it('serves a complete snapshot for download', async () => {
