@@ -106,6 +106,21 @@ describe('CBOR decoding of untrusted input', () => {
     assert.ok(!('isAdmin' in {}))
   })
 
+  for (const [kind, wrap] of Object.entries({
+    objects: (inner: unknown) => ({ inner }),
+    arrays: (inner: unknown) => [inner],
+    maps: (inner: unknown) => new Map([[1, inner]]),
+    sets: (inner: unknown) => new Set([inner]),
+  }))
+    it(`reads the most deeply nested ${kind} that it writes`, () => {
+      for (const leaf of [1, 'text', new Date(0), 2n ** 70n, Uint8Array.of(1), [], {}]) {
+        const nested = (levels: number): unknown => Array.from({ length: levels }).reduce(wrap, leaf)
+        const deepest = typeof leaf === 'object' ? 200 : 201
+        assert.deepEqual(fromCbor(toCbor(nested(deepest))), nested(deepest))
+        assert.throws(() => toCbor(nested(deepest + 1)), /200 levels/)
+      }
+    })
+
   const hostile: [string, Uint8Array, RegExp][] = [
     ['uses a tag to construct an arbitrary object', encoder.encode([new Tag(['RegExp', '(a+)+$'], 27)]), /tag 27/],
     ['uses the cbor-x record extension', encoder.encode([new Tag([0xe000, ['a'], 1], 0xdfff)]), /tag/],
