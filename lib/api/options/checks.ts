@@ -305,10 +305,10 @@ export function checkOptions(call: string, options: unknown, known: readonly str
   for (const name of mayHaveOthers ? [] : Object.keys(options)) {
     if (options[name] === undefined || known.includes(name)) continue
     const lower = name.toLowerCase()
+    const spellings = Object.hasOwn(foreignSpellings, lower) ? foreignSpellings[lower] : undefined
     const meant =
       known.find(
-        (candidate) =>
-          isPrefixOf(lower, candidate.toLowerCase()) || foreignSpellings[lower]?.includes(candidate) === true,
+        (candidate) => isPrefixOf(lower, candidate.toLowerCase()) || spellings?.includes(candidate) === true,
       ) ?? known.find((candidate) => isMistyped(lower, candidate.toLowerCase()))
     const list =
       known.length === 0

@@ -23,6 +23,8 @@ describe('checkOptions', () => {
     [{ signel: null }, "unknown option 'signel' of lock: did you mean 'signal'?"],
     [{ signals: null }, "unknown option 'signals' of lock: did you mean 'signal'?"],
     [{ ttl: 5 }, "unknown option 'ttl' of lock: valid options are timeoutMs, shared, signal"],
+    [{ constructor: 5 }, "unknown option 'constructor' of lock: valid options are timeoutMs, shared, signal"],
+    [{ ['__proto__']: 5 }, "unknown option '__proto__' of lock: valid options are timeoutMs, shared, signal"],
     [5000, 'the options of lock must be an object, not 5000'],
     [null, 'the options of lock must be an object, not null'],
   ]) {
