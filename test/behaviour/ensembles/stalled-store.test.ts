@@ -137,6 +137,17 @@ describe('canStop beside a stalled store @slow', () => {
     assert.deepEqual(await stage.canStop(stage.other), [false])
   })
 
+  it('notices a disk that hangs while the writes continue', async () => {
+    await using stage = await start()
+    const { ensemble, leader, follower, other } = stage
+    ensemble.slowDisk(follower, forever)
+    for (let second = 0; second < 15; second++) {
+      await ensemble.until(leader.setData('/', new Uint8Array(1)))
+      await ensemble.advance(1000)
+    }
+    assert.deepEqual(await stage.canStop(other), [false])
+  })
+
   it('counts a slow disk that is always behind', async () => {
     await using stage = await start()
     stage.ensemble.slowDisk(stage.follower, 3000)

@@ -1,5 +1,6 @@
 /** Rules QU-1 to QU-6 of README.md: limits on the size of a subtree. */
 import assert from 'node:assert/strict'
+import { CREATOR_ALL_ACL } from '../../../lib/index.ts'
 import { rejectsWith } from '../../integration/sockets/fixture.ts'
 import { warningsOf } from '../../support/coords.ts'
 import { Ensemble, test } from './fixture.ts'
@@ -38,6 +39,18 @@ describe('quotas', () => {
     assert.deepEqual(await used(), { count: 3, bytes: 3 })
     await coord.delete('/q/a-long-name', { recursive: true })
     assert.deepEqual(await used(), { count: 1, bytes: 0 })
+  })
+
+  it('are not lifted by a recursive delete of an ancestor without permission for each quota below it', async () => {
+    await using ensemble = await Ensemble.start({ size: 3 })
+    const { leader: owner, follower: guest } = ensemble
+    await ensemble.until(owner.addAuth('digest', 'payroll:password'))
+    await ensemble.until(owner.create('/teams/finance', undefined, { parents: true }))
+    await ensemble.until(owner.create('/teams/finance/payroll', undefined, { acl: CREATOR_ALL_ACL }))
+    await ensemble.until(owner.setQuota('/teams/finance/payroll', { hardCount: 5 }))
+    await ensemble.until(guest.sync())
+    await ensemble.until(rejectsWith('COORD_NO_AUTH', guest.delete(`${root}/teams`, { recursive: true })))
+    await ensemble.until(owner.delete(`${root}/teams`, { recursive: true }))
   })
 
   test('QU-3: exceeding a soft limit emits at most one warning a minute, and none if the matching hard limit is set', async (ensemble, coord) => {

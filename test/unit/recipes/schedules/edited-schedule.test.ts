@@ -117,4 +117,17 @@ describe('an edited schedule', () => {
       if (restarts) await run(to, options, down[1] + 20 * minute)
       assert.equal(seen.join(), events)
     })
+
+  it('does not run a firing from before the schedule existed', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const [coord] = ensemble.coords
+    ensemble.jumpWallClock(coord, Date.parse('2040-01-01T03:00:05Z') - coord.recipeContext().clock.wallNow())
+    let runs = 0
+    for (const times of ['0 3 * * *', twice]) {
+      const schedule = coord.schedule('report', times, () => void runs++, { timeZone: 'UTC' })
+      await ensemble.advance(15_000)
+      await ensemble.until(schedule.close())
+    }
+    assert.equal(runs, 0)
+  })
 })
