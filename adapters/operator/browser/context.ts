@@ -29,6 +29,8 @@ export interface Action {
    * equivalent CLI command.
    */
   readonly input?: string
+  /** Loads the action that the dialog shows instead, if the row has only some of its targets. */
+  readonly load?: (() => Promise<Action>) | undefined
   /** Performs the action. Resolves with a message to display, or with undefined to close the dialog. */
   run(reason: string | undefined, progress: Progress, input?: string): Promise<string | undefined>
 }

@@ -83,6 +83,32 @@ describe('Operator.free()', () => {
       [[path], [path], []],
     )
   })
+
+  it('reports a release on a member that keeps no log', async () => {
+    await using coord = await joinEnsemble()
+    await coord.lock('/ledger')
+    const operator = new Operator(coord)
+    const { freed, ended } = await operator.free('/ledger').finally(() => operator.close())
+    assert.deepEqual([freed.length, ended], [1, []])
+  })
+
+  for (const [cause, endedCount] of [
+    ['another operator ends', 1],
+    ['the holder closes', 0],
+  ] as const)
+    it(`reports ${endedCount === 0 ? 'a release' : 'no release'} if ${cause} the session @slow`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
+      const [a, b, c] = ensemble.coords
+      await ensemble.until(
+        new Promise((held) => void b.withLock('/ledger', () => new Promise(() => held(0))).catch(() => {})),
+      )
+      const waiting = new Operator(a).free('/ledger')
+      await ensemble.advance(500)
+      if (endedCount === 0) await ensemble.until(b.close({ timeoutMs: 0 }))
+      else await ensemble.until(new Operator(c).free('/ledger', { session: true, timeoutMs: 100 }))
+      const { freed, ended = [] } = await ensemble.until(waiting)
+      assert.deepEqual([freed.length, ended.length], [1, endedCount])
+    })
 })
 
 describe('Operator.history() for a configuration tree', () => {
