@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { checkOptions, namesOf } from '../../lib/api/options/checks.ts'
 import type { Coord } from '../../lib/coord/coord.ts'
-import { clockOf, operatorCallOf, type ValueOptions } from '../../lib/operator/index.ts'
+import { clockOf, type OperatorCall, operatorCallOf, type ValueOptions } from '../../lib/operator/index.ts'
 import { ResponseCache } from '../http-shared/response-cache.ts'
 import { type Authorize, requireOwnPage, type Visitor, visitorOf } from './access.ts'
 import { bodyOf } from './body.ts'
@@ -114,11 +114,14 @@ async function answer(
       checkOptions(change, args, [])
       return sendSnapshot(backend, outbox, response)
     }
-    // Set the user name for the audit log before every write. All dashboard users share one connection to the member,
-    // so the connection may still carry another user's name.
-    backend.callOperator('introduce', visitor ?? 'on the page').catch(() => {})
+    // Set the user name for the audit log before every request, because a change can take several. All dashboard users
+    // share one connection to the member, so the connection may carry another user's name by then.
+    const callOperator: OperatorCall = (method, ...values) => {
+      backend.callOperator('introduce', visitor ?? 'on the page').catch(() => {})
+      return backend.callOperator(method, ...values)
+    }
     // Clear the cache even on failure, because a failed change may have been partially applied.
-    const result = await makeChange(backend, change, args).finally(() => backend.shared.forget())
+    const result = await makeChange({ ...backend, callOperator }, change, args).finally(() => backend.shared.forget())
     return sendJson(result, 'rejected' in result ? 409 : 200)
   }
   if (request.method !== 'GET' && request.method !== 'HEAD')

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, request as send } from 'node:http'
+import { PassThrough } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { deserialize, serialize } from 'node:v8'
 import type { Coord } from 'embedded-coord'
@@ -15,7 +16,9 @@ import {
 } from 'embedded-coord/adapters/operator'
 import { closeServer } from '../../../../adapters/http-shared/port-servers.ts'
 import type { History, JobsView, WorkList } from '../../../../adapters/operator/answers.ts'
+import { Operator } from '../../../../lib/operator/index.ts'
 import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
+import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { listenOn } from '../../../support/loopback.ts'
 import { giveUp } from '../../../unit/operator/many-jobs.ts'
 import { rejectsWith, until } from '../../sockets/fixture.ts'
@@ -190,6 +193,45 @@ describe('the dashboard handler', () => {
       assert.deepEqual([last?.by, last?.reason, atob(last?.before ?? '')], ['operator ann', 'a sale', before])
       assert.equal((await ask(`${url}?do=revert`, change({ path: '/config', number: last?.number }))).status, 200)
       assert.equal(await current(), before)
+    })
+
+    it('records each change under the name of its visitor while another visitor makes changes', async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1, networkDelayMs: 5, valueEncoding: 'utf8' })
+      const [host, holder] = ensemble.coords
+      const page = operatorPage(host, {
+        authorize: ({ headers }) => ({ access: 'change', name: `${headers['from']}` }),
+      })
+      const post = (from: string, name: string, body: object): Promise<void> => {
+        const request = {
+          method: 'POST',
+          url: `/?do=${name}`,
+          headers: { ...fromPage, from },
+          body,
+          readableEnded: true,
+        }
+        const response = Object.assign(new PassThrough().resume(), { writeHead: () => {} })
+        return page(request as never, response as never)
+      }
+      await ensemble.until(Promise.all([holder.lock('/ledger'), host.create('/ann', 'a'), host.create('/bob', 'b')]))
+      await ensemble.until(post('ann', 'set', { path: '/ann', version: 0, text: 'changed' }))
+      const successor = ensemble.coords.find(({ member }) => member.role === 'follower')?.member.name
+      const changes = { free: { path: '/ledger' }, revert: { path: '/ann', number: 1 }, transfer: { name: successor } }
+      for (const [version, [name, body]] of Object.entries(changes).entries())
+        await ensemble.until(
+          Promise.all([post('ann', name, body), post('bob', 'set', { path: '/bob', version, text: name })]),
+        )
+      const operator = new Operator(host)
+      const recorded = await ensemble.until(operator.recentChanges())
+      assert.deepEqual(
+        ['ann', 'bob'].map((name) =>
+          recorded.flatMap(({ by, path }) => (by === `operator ${name}` ? path : [])).sort(),
+        ),
+        [
+          ['/ann', '/ann', '/ledger', successor],
+          ['/bob', '/bob', '/bob'],
+        ],
+      )
+      assert.match(`${(await ensemble.until(operator.node('/bob'))).changedBy?.address}`, /bob/)
     })
 
     it('reuses one session for all changes', async () => {
