@@ -59,6 +59,7 @@ steps_of() {
       simulated npm run sim -- --seed 1 --seeds 10
       simulated npm run sim -- library --seed 1 --scenario bursts --seeds 1
       simulated npm run sim -- library --seed 1 --scenario stalls --seeds 5
+      simulated npm run sim -- library --seed 1 --scenario largeFrames --seeds 3
       simulated npm run sim -- placement 4
       ;;
     gate-processes)
@@ -82,6 +83,7 @@ steps_of() {
       simulated npm run sim -- library --seed "$START" --scenario burstsWithFaults --seeds 20
       simulated npm run sim -- library --seed "$START" --scenario deploys --seeds 5
       simulated npm run sim -- library --seed "$START" --scenario stalls --seeds 100
+      simulated npm run sim -- library --seed "$START" --scenario largeFrames --seeds 50
       ;;
     sim-consensus)
       # These seeds are known to reach every coverage point.

@@ -6,6 +6,7 @@ import { Random } from '../../../lib/testing/random.ts'
 import type { Scheduler } from '../../../lib/testing/scheduler.ts'
 import type { FrameFate, VirtualConnection } from '../../../lib/testing/virtual-connection.ts'
 import type { BrokenTransport } from '../../../lib/testing/virtual-network.ts'
+import { BadPaths } from '../../support/bad-paths.ts'
 
 /** The probability of each fault, per frame or (for `intrude`) per new connection. */
 export interface Hostility {
@@ -27,6 +28,7 @@ interface Direction {
 }
 
 export class HostileTransport implements BrokenTransport {
+  readonly paths: BadPaths = new BadPaths()
   readonly #seed: number
   readonly #scheduler: () => Pick<Scheduler, 'schedule'>
   readonly #onMisdeed: (what: Misdeed) => void
@@ -57,6 +59,7 @@ export class HostileTransport implements BrokenTransport {
   }
 
   onConnected(from: string, to: string, receiving: VirtualConnection): void {
+    this.paths.onConnected(from, to, receiving)
     const { hostility, random, remembered } = this.#direction(from, to)
     if (hostility === undefined || remembered === undefined || !random.chance(hostility.intrude)) return
     this.#scheduler().schedule(random.between(0, 500), () => {

@@ -23,6 +23,8 @@ export interface Plan {
   readonly oldCopy?: number | 'one voter' | 'lagging voter'
   /** Whether some disks stall at the end of the run (stalls.ts). */
   readonly endsWithStalls?: boolean
+  /** Whether a path loses large frames at the end of the run (large-frames.ts). */
+  readonly endsWithLargeFrames?: boolean
   readonly faults: readonly Fault[]
   readonly clients: readonly ClientPlan[]
   readonly holders: readonly HolderPlan[]

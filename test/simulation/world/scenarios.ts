@@ -3,6 +3,7 @@
  * seed varies the rest.
  */
 import { Random } from '../../../lib/testing/random.ts'
+import { largeFrames } from './large-frames.ts'
 import { machines } from './machines.ts'
 import { oldCopies } from './old-copy.ts'
 import { operatedWorkloads } from './operators/index.ts'
@@ -429,6 +430,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   strays,
   oldCopies,
   stalls,
+  largeFrames,
   machines,
   thresholds,
 }
