@@ -1,4 +1,5 @@
-/** The leader hands over while one of its voters is unhealthy. */
+/** The leader hands over while it or one of its voters is unhealthy. */
+import assert from 'node:assert/strict'
 import { setImmediate } from 'node:timers/promises'
 import type { Coord } from '../../../lib/index.ts'
 import type { TestEnsemble } from '../../../lib/testing/index.ts'
@@ -82,4 +83,44 @@ const awaitedRejection: Scenario = {
   },
 }
 
-export const scenarios = (): Iterable<Scenario> => [...frozenVoters(), stalledDisk, awaitedRejection]
+/**
+ * Makes the paths from and to `sick` lose large frames. Test ensembles have no such fault, so this watches what each
+ * member sends, and delays the frame with a large message for ever. Nothing overtakes it on its connection.
+ */
+function loseLargeFrames(ensemble: TestEnsemble, sick: Coord): void {
+  for (const { self, network } of ensemble.members()) {
+    const links = network?.links ?? assert.fail('the member has no links')
+    const [send, flush] = [links.send.bind(links), links.flush.bind(links)]
+    const coordOf = (id: string) => ensemble.coords.find(({ member }) => member.id === id) as Coord
+    const from = coordOf(self.id)
+    const stuck: Coord[] = []
+    links.send = (id, parts) => {
+      if (parts.some(({ length }) => length > 1400) && [from, coordOf(id)].includes(sick)) stuck.push(coordOf(id))
+      send(id, parts)
+    }
+    links.flush = (requester) => {
+      for (const to of stuck) ensemble.delay(from, to, 1e9)
+      flush(requester)
+      for (const to of stuck.splice(0)) ensemble.delay(from, to, 1)
+    }
+  }
+}
+
+const wrongMtu: Scenario = {
+  name: 'a wrong MTU on the leader',
+  async run(api, { seed }) {
+    await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true, networkDelayMs: 1 })
+    const [leader, writer, bystander] = ensemble.coords
+    await makeLeader(ensemble, leader)
+    const [own, other] = await ensemble.until(Promise.all([writer.lock('/own'), bystander.lock('/other')]))
+    await ensemble.advance(3000 + ((seed * 613) % 2800))
+    loseLargeFrames(ensemble, leader)
+    const outcome = new CallOutcomes(ensemble)
+    outcome.observe('large write', () => writer.create('/large', new Uint8Array(20_000)))
+    await ensemble.advance(30_000)
+    const { results } = outcome.soFar()
+    return { results, costs: { "writer's lock is lost": !own.held, "bystander's lock is lost": !other.held } }
+  },
+}
+
+export const scenarios = (): Iterable<Scenario> => [...frozenVoters(), stalledDisk, awaitedRejection, wrongMtu]

@@ -168,9 +168,32 @@ function* openings(): Iterable<Scenario> {
       }
 }
 
+/** A singleton loses its term, and its function returns only some time later. */
+function* lingeringSingletons(): Iterable<Scenario> {
+  for (const lingerMs of [20_000, 60_000])
+    yield {
+      name: `a singleton outlasts its term by ${lingerMs} ms`,
+      async run(api, { seed }) {
+        await using deployment = await deploy(api, seed, 'embedded')
+        const { ensemble, coord } = deployment
+        let terms = 0
+        coord.singleton('mailer', async ({ signal }) => {
+          terms += 1
+          await new Promise((resolve) => signal.addEventListener('abort', resolve))
+          if (terms === 1) await ensemble.sleep(lingerMs)
+        })
+        await ensemble.advance(1000)
+        ensemble.expireSession(coord)
+        await ensemble.advance(90_000)
+        return { costs: { terms } }
+      },
+    }
+}
+
 export function* scenarios(): Iterable<Scenario> {
   yield* stalls()
   yield* openings()
+  yield* lingeringSingletons()
   for (const { name, mode, disruption } of disruptedModes)
     for (const [title, start] of Object.entries(applications))
       for (const [extra, add] of Object.entries(extras))
