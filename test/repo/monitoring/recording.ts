@@ -13,7 +13,9 @@ const intervalS = 15
 
 /** The metrics that the alert rules query. No other metrics are recorded. */
 const asked = new Set(
-  [...readFileSync(rulesFile, 'utf8').matchAll(/\bembedded_coord_\w+/g)].map(([name]) => name.replace(/_bucket$/, '')),
+  [...readFileSync(rulesFile, 'utf8').matchAll(/\bembedded_coord_\w+/g)].map(([name]) =>
+    name.replace(/_(bucket|sum|count)$/, ''),
+  ),
 )
 
 type Sampled = MetricObjectWithValues<MetricValue<string>>

@@ -1,4 +1,4 @@
-/** Incidents, each with the alerts that must fire, and ten scenarios of normal operation in which no alert may fire. */
+/** Incidents, each with the alerts that must fire, and scenarios of normal operation in which no alert may fire. */
 import type { Coord } from '../../../lib/coord/coord.ts'
 import { Operator } from '../../../lib/operator/index.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
@@ -101,11 +101,47 @@ export const incidents: readonly Scene[] = [
   },
   {
     name: 'all disks are slow',
-    alerts: ['CoordCommitsSlow'],
+    alerts: ['CoordCommitsSlow', 'CoordStoreSlow'],
     options: { durable: true },
     happens: async (recording) => {
       for (const { disk } of recording.machines) disk.syncMs = () => 700
       await recording.pass(12, () => writeMuch(recording, 1))
+    },
+  },
+  {
+    name: 'the disk of one follower is slow',
+    alerts: ['CoordStoreSlow'],
+    options: { durable: true },
+    happens: async (recording) => {
+      recording.follower.disk.syncMs = () => 300
+      await recording.pass(12, () => writeMuch(recording, 1))
+    },
+  },
+  {
+    name: 'a voter crashes every two minutes',
+    alerts: ['CoordMemberRestartsOften'],
+    options: { durable: true },
+    happens: async (recording) => {
+      const { follower } = recording
+      for (let crash = 0; crash < 6; crash += 1) {
+        await recording.pass(2, () => writeMuch(recording, 1))
+        recording.fleet.crash(follower)
+        await recording.start(follower)
+      }
+      await recording.pass(1)
+    },
+  },
+  {
+    name: 'the workers of a job queue are gone',
+    alerts: ['CoordJobsWithoutWorkers'],
+    happens: async (recording) => {
+      const { fleet, leader } = recording
+      const mails = (leader.coord as Coord<unknown>).jobs('mails')
+      const worker = await fleet.until(mails.work(() => {}))
+      await recording.pass(20)
+      await fleet.until(worker.close())
+      await fleet.until(mails.submit(new Uint8Array(1)))
+      await recording.pass(8)
     },
   },
   {
@@ -249,6 +285,21 @@ export const ordinaryDays: readonly Scene[] = [
       await recording.pass(6)
       for (const machine of more) await recording.stop(machine, 'leave')
       await recording.pass(8)
+    },
+  },
+  {
+    name: 'a worker runs every quarter of an hour',
+    alerts: [],
+    happens: async (recording) => {
+      const { fleet, leader } = recording
+      const mails = (leader.coord as Coord<unknown>).jobs('mails')
+      for (let time = 0; time < 3; time += 1) {
+        await fleet.until(mails.submit(new Uint8Array(1)))
+        await recording.pass(14)
+        const worker = await fleet.until(mails.work(() => {}))
+        await recording.pass(1)
+        await fleet.until(worker.close())
+      }
     },
   },
   {
