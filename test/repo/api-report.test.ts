@@ -109,7 +109,7 @@ const compatible: Record<string, readonly Edit[]> = {
   'a deprecated alias of a class': [[/\bClient\b/g, 'Agent'], deprecatedAlias('{ Agent as Client }')],
 }
 
-describe('the public API compatibility report', () => {
+describe('the public API compatibility report @slow', () => {
   const reports = new Map<readonly Edit[], string>()
   const unchanged: Edit[] = []
   const breakingCases = Object.entries(breaking).map(([title, [expected, ...edits]]) => ({ title, expected, edits }))

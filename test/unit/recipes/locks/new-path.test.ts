@@ -14,7 +14,7 @@ for (const release of [undefined, '0.8.0'])
     const start = async () =>
       (release ? await releasedTesting(release) : { createTestEnsemble }).createTestEnsemble({ size: 1 })
 
-    it('has its parents deleted after the release, except for its namespace and a parent with a value', async () => {
+    it('has its parents deleted after the release, except for its namespace and a parent with a value @slow', async () => {
       await using ensemble = await start()
       const app = ensemble.coords[0].namespace('/app')
       for (const depth of [1, 2, 8, 9]) await app.withLock(`/${depth}`.repeat(depth), () => {})
