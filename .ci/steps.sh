@@ -191,7 +191,7 @@ steps_of() {
       real_time npm run test:package -- platforms/
       ;;
     benchmarks)
-      needs zookeeper default-jdk-headless libcurator-recipes-java etcd-server redis-server postgresql procps g++
+      needs zookeeper default-jdk-headless libcurator-recipes-java etcd-server redis-server postgresql procps g++ strace
       simulated npm run bench -- calls
       real_time npm run bench -- --smoke
       real_time npm run bench -- growth --short
