@@ -18,6 +18,7 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   .concat(
     'adapters/README.md',
     'test/README.md',
+    'test/GUARANTEES.md',
     'test/package/README.md',
     'test/interop/bootstrap-lease/README.md',
     'test/behaviour/semantics/README.md',
