@@ -32,11 +32,11 @@ describe('npm run sim', () => {
   })
 })
 
-describe('CONTRIBUTING.md', () => {
+describe('.ci/README.md', () => {
   it('requires at most four groups for a change, all of which exist', () => {
     const steps = readFileSync('.ci/steps.sh', 'utf8')
     const groups = [...steps.matchAll(/^(?:full|nightly)_groups\+?='(.*)'/gm)].flatMap(([, list]) => list?.split(' '))
-    const table = /\| change in \| groups \|\n.*\n((?:\|.*\n)+)/.exec(readFileSync('CONTRIBUTING.md', 'utf8'))?.[1]
+    const table = /\| change in \| groups \|\n.*\n((?:\|.*\n)+)/.exec(readFileSync('.ci/README.md', 'utf8'))?.[1]
     for (const row of (table ?? assert.fail('the table is missing')).trim().split('\n')) {
       const named = [...(row.split('|')[2] ?? '').matchAll(/`(.+?)`/g)].map(([, name]) => name)
       assert.ok(named.length > 0 && named.length <= 4 && named.every((name) => groups.includes(name)), row)

@@ -16,6 +16,7 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
   .concat(pagesIn('docs'))
   .concat(pagesIn('lib'))
   .concat(
+    '.ci/README.md',
     'adapters/README.md',
     'test/README.md',
     'test/GUARANTEES.md',
