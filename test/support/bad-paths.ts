@@ -23,6 +23,6 @@ export class BadPaths implements BrokenTransport {
       if (isLarge && this.resets(near, far)) connection.breakOff('reset')
       else if (!isStuck) send(frame)
     }
-    connection.close = (reason = 'closed') => (isStuck ? connection.breakHalf(reason) : close(reason))
+    connection.close = (reason) => (isStuck ? connection.breakHalf('closed') : close(reason))
   }
 }

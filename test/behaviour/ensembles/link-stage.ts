@@ -3,11 +3,12 @@ import type { Coord, JoinOptions } from '../../../lib/index.ts'
 import { type Machine, World } from '../../../lib/testing/world.ts'
 import { BadPaths } from '../../support/bad-paths.ts'
 
+// oxlint-disable-next-line typescript/explicit-module-boundary-types -- only tests use the inferred type
 export async function startLinkStage({ seed = 1, voters = 'abc', dataBytes = 0 } = {}) {
   const paths = new BadPaths()
   const network = { delayMs: { min: 0.5, max: 1.5 }, broken: paths }
   const world = new World({ seed, network, syncMs: 2, clockDrift: 0, join: {} })
-  const founders = [...voters].map((name) => world.addMachine(name, true))
+  const founders = voters.split('').map((name) => world.addMachine(name, true))
   const machine = (name: string) => world.machines.find((one) => one.name === name) as Machine
   const coord = (name: string) => machine(name).coord as Coord<unknown>
   const until = <T>(promise: Promise<T>): Promise<T> => world.until(promise, 'the awaited promise')
@@ -37,7 +38,7 @@ export async function startLinkStage({ seed = 1, voters = 'abc', dataBytes = 0 }
   await until(coord('a').create('/value'))
   for (let bytes = 0; bytes < dataBytes; bytes += 20_000)
     await until(coord('a').create(`/data-${bytes}`, new Uint8Array(20_000)))
-  const locks = await until(Promise.all([...voters].map((name) => coord(name).lock(`/locks/${name}`))))
+  const locks = await until(Promise.all(voters.split('').map((name) => coord(name).lock(`/locks/${name}`))))
   // The seed shifts the fault against pings and heartbeats.
   await advance(3000 + ((seed * 613) % 2800))
   const leader = (): string | undefined =>
@@ -65,7 +66,7 @@ export async function startLinkStage({ seed = 1, voters = 'abc', dataBytes = 0 }
     },
     /** Returns those of these voters that have lost their lock or a write. */
     harmed: (names: string = voters): string[] =>
-      [...names].filter((name) => failed.has(name) || locks[voters.indexOf(name)]?.held !== true),
+      names.split('').filter((name) => failed.has(name) || locks[voters.indexOf(name)]?.held !== true),
     async [Symbol.asyncDispose](): Promise<void> {
       isOver = true
       await world.end()

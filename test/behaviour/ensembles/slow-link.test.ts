@@ -19,7 +19,7 @@ describe('the report of a slow link @slow', () => {
     const { members } = ensembleStatusOf({ responses, silent: [] })
     assert.ok(Number(members.find(({ name }) => name === 'a')?.slowLinkMs) > 3000)
     await stage.advance(20_000)
-    assert.deepEqual(stage.slowLinkWarnings.map((text) => text.split(' waits ')[0]).sort(), [
+    assert.deepEqual(stage.slowLinkWarnings.map((text) => text.replace(/ waits .*/, '')).sort(), [
       'b',
       'c',
       'the leader, a,',
@@ -61,7 +61,7 @@ describe('the report of a slow link @slow', () => {
 
   it('is absent if the event loops of five voters are blocked in turn', async () => {
     await using stage = await startLinkStage({ voters: 'abcde' })
-    for (const [index, name] of [...'abcde'].entries()) {
+    for (const [index, name] of 'abcde'.split('').entries()) {
       await stage.advance(310)
       stage.every(1500 + index * 20, () => stage.machine(name).process.pause(1200))
       stage.every(500, () => stage.write(name, 100))

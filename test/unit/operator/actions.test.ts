@@ -88,7 +88,8 @@ describe('Operator.free()', () => {
     await using coord = await joinEnsemble()
     await coord.lock('/ledger')
     const operator = new Operator(coord)
-    const { freed, ended } = await operator.free('/ledger').finally(() => operator.close())
+    const { freed, ended } = await operator.free('/ledger')
+    await operator.close()
     assert.deepEqual([freed.length, ended], [1, []])
   })
 
