@@ -50,7 +50,7 @@ function troublesIn(events: readonly EventView[]): readonly EventView[] {
 }
 
 /** The reasons with which healthy members close a connection, as in a deployment. */
-const orderly = /(closing|replaced by a newer link|a connection to each other)$/
+const orderly = /(closing|server is shutting down|replaced by a newer link|a connection to each other)$/
 
 /** Counts the connections that keep closing, as on a lossy link or to a peer that keeps crashing. */
 function brokenLinkLines(events: readonly EventView[]): readonly string[] {

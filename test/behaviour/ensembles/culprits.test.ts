@@ -1,5 +1,6 @@
 /** `why`, `status` and the warnings name the member that is at fault, and stay silent about healthy ones. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { ensembleStatusOf } from '../../../adapters/cli/commands/status.ts'
 import { explained } from '../../../adapters/cli/commands/why.ts'
 import type { Coord } from '../../../lib/index.ts'
@@ -89,6 +90,21 @@ describe('why @slow', () => {
       if (isNamed) assert.match(lines.join(), new RegExp(`to ${peer.member.name} closed 3 times`))
     })
 
+  it('does not name a peer that closes its web server before its member', async () => {
+    await using ensemble = await start()
+    const overview = new Operator(ensemble.coords[0]).overview()
+    const linesFor = (reason: string): string => {
+      const event = { kind: 'member', type: 'unlinked', at: overview.at, text: `the connection to b closed: ${reason}` }
+      return explained(overview, [event, event, event] as never)
+    }
+    assert.match(
+      readFileSync('adapters/transport-websocket/listener.ts', 'utf8'),
+      /this member's server is shutting down"/,
+    )
+    assert.doesNotMatch(linesFor("this member's server is shutting down"), /closed 3 times/)
+    assert.match(linesFor('the connection broke'), /closed 3 times/)
+  })
+
   it('names a busy leader on a follower', async () => {
     await using ensemble = await start()
     const [leader, follower] = leaderFirst(ensemble.coords)
@@ -108,6 +124,13 @@ describe("status's note on clocks @slow", () => {
       const notes = notesOf(ensemble.coords, (coord) => (coord === wrong ? 600_000 : 0))
       assert.deepEqual(notes, { [wrong.member.name]: 'its clock is 10 min 0 s ahead' })
     })
+
+  it("names both followers if the operator's machine agrees with the leader", async () => {
+    await using ensemble = await start()
+    const [leader, ...followers] = leaderFirst(ensemble.coords)
+    const notes = notesOf(ensemble.coords, (coord) => (coord === leader ? 0 : -600_000))
+    assert.deepEqual(Object.keys(notes).sort(), followers.map(({ member }) => member.name).sort())
+  })
 
   it('names observers that share a wrong clock, although they outnumber the voters', async () => {
     await using ensemble = await start()

@@ -43,6 +43,9 @@ for (const [name, login] of Object.entries(logins))
       'a failed assertion': failedAssertion,
       'a wrapped assertion': () => new Error(`denied: ${failedAssertion().message}`, { cause: failedAssertion() }),
       'an assertion among several errors': () => new AggregateError([failedAssertion(), new Error('no session')]),
+      'a renamed assertion': () => Object.assign(failedAssertion(), { name: 'Error' }),
+      'the settled results of several checks': () =>
+        new Error('denied', { cause: [{ status: 'rejected', reason: failedAssertion() }] }),
       'an assertion from another realm': () =>
         runInNewContext('Object.assign(new Error(secret), { name: "AssertionError" })', { secret }),
     }))

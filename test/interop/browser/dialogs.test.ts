@@ -1,8 +1,12 @@
 /** The dashboard's dialogs act only on what they have shown. `PICTURES=folder` saves a screenshot of each dialog. */
 import assert from 'node:assert/strict'
-import { serveOperatorPage } from '../../../adapters/operator/index.ts'
+import { createServer } from 'node:http'
+import { pathToFileURL } from 'node:url'
+import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
+import { operatorPage } from '../../../adapters/operator/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { released } from '../../released/build.ts'
+import { installed, released } from '../../released/build.ts'
+import { listenOn } from '../../support/loopback.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
 import { Chromium } from './chromium.ts'
@@ -14,17 +18,27 @@ describe("the dashboard's dialogs", () => {
   })
   after(() => browser?.[Symbol.asyncDispose]())
 
-  /** With `hostRelease`, the dashboard's process shares a member that runs that release. */
-  async function start(hostRelease?: string) {
+  /**
+   * With `hostRelease`, the dashboard's process shares a member that runs that release. With
+   * `isBalanced`, that release's dashboard answers the page's changes, as it can behind a load balancer.
+   */
+  async function start(hostRelease?: string, isBalanced = false) {
     const folder = new TempFolder()
     const options = { valueEncoding: 'utf8', ...(hostRelease !== undefined && { share: folder.at('share') }) } as const
     const host = hostRelease === undefined ? undefined : await (await released(hostRelease)).joinEnsemble(options)
     const coord: Coord<string> = await joinEnsemble(options)
-    const server = await serveOperatorPage(coord, { port: 0, authorize: () => 'change' })
+    const access = { authorize: () => 'change' as const }
+    const own = operatorPage(coord, access)
+    const file = isBalanced && pathToFileURL(`${installed(`${hostRelease}`)}/dist/adapters/operator/index.js`)
+    const earlier = file ? (await import(file.href)).operatorPage(host, access) : own
+    const server = createServer(
+      (request, response) => void (request.method === 'POST' ? earlier : own)(request, response),
+    )
+    const url = `http://127.0.0.1:${await listenOn(server)}/`
     return {
       coord,
       async visit(view: string) {
-        const page = await browser.open(`${server.url}#${view}`)
+        const page = await browser.open(`${url}#${view}`)
         const rowWith = (text: string): string =>
           `[...document.querySelectorAll('tr')].find((row) => row.innerText.includes(${JSON.stringify(text)}))`
         const buttonsOf = async (element: string): Promise<string[]> => {
@@ -50,7 +64,7 @@ describe("the dashboard's dialogs", () => {
         }
       },
       async [Symbol.asyncDispose](): Promise<void> {
-        await server.close()
+        await closeServer(server)
         await coord.close({ timeoutMs: 0 })
         await host?.close()
         folder[Symbol.dispose]()
@@ -111,6 +125,17 @@ describe("the dashboard's dialogs", () => {
           const { failed, waiting } = await jobs.counts()
           assert.deepEqual([failed, waiting], [Number(isRefused), Number(hasNewer)])
         })
+    })
+
+  for (const isReplaced of [false, true])
+    it(`free ${isReplaced ? 'no successor' : 'the holder'} if the request reaches a dashboard of 0.12.0`, async () => {
+      await using stage = await start('0.12.0', true)
+      let lock = await stage.coord.lock('/ledger')
+      const page = await stage.visit('locks')
+      await page.openDialog('/ledger')
+      if (isReplaced) lock = await lock.release().then(() => stage.coord.lock('/ledger'))
+      await page.confirm('earlier-dashboard')
+      assert.equal(lock.held, isReplaced)
     })
 
   it('offer Cancel for a running task, but not for a cancelled one, whose id may be in use again', async () => {

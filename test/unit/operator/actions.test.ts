@@ -56,6 +56,19 @@ describe('the audit log of operator actions @slow', () => {
     assert.ok(list.every(({ at }, index) => index === 0 || at < (list[index - 1]?.at ?? 0)))
   })
 
+  it("closes each operator's session when it is idle, although other operators keep making changes", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const operator = new Operator(ensemble.coords[0])
+    await ensemble.until(ensemble.coords[0].create('/limit'))
+    const before = operator.overview().sessions
+    for (let ticket = 0; ticket < 20; ticket += 1) {
+      operator.introduce(`ann, ticket ${ticket}`)
+      await ensemble.until(operator.setData('/limit', undefined))
+      await ensemble.advance(6000)
+    }
+    assert.equal(operator.overview().sessions - before, 1)
+  })
+
   it('retains only the last 100 actions @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const operator = new Operator(ensemble.coords[0])

@@ -48,6 +48,16 @@ describe('the advice of a free that has failed', () => {
     assert.equal(code, 1)
     assert.ok(error.includes(`--session --holder ${node} `), error)
   })
+
+  it('ends two readers on a 0.12.0 member', async () => {
+    await using stage = await start('0.12.0')
+    for (let count = 0; count < 2; count++)
+      await new Promise((held) => {
+        stage.coord.withLock('/ledger', () => new Promise(() => held(0)), { shared: true }).catch(() => {})
+      })
+    const [, flags] = /Use (--session .*) to close/.exec((await stage.cli('free /ledger')).error) ?? []
+    assert.equal((await stage.cli(`free /ledger ${flags}`)).code, 0)
+  })
 })
 
 describe('jobs NAME cancel ID --failed', () => {

@@ -234,6 +234,13 @@ describe('the dashboard handler', () => {
       assert.match(`${(await ensemble.until(operator.node('/bob'))).changedBy?.address}`, /bob/)
     })
 
+    it("shows a lock's holders, but not the data of other ephemeral nodes", async () => {
+      await coord.create('/online/1', '{"name":"Erika"}', { mode: 'ephemeral', parents: true })
+      await using lock = await coord.lock('/online')
+      const { text } = await ask(`${await served('look', { values: false })}?ask=lock&path=/online`)
+      assert.deepEqual([text.includes(lock.path), text.includes('Erika')], [true, false])
+    })
+
     it('reuses one session for all changes', async () => {
       const url = await served('change')
       const sessions = async (): Promise<number> =>
