@@ -7,19 +7,27 @@ const involves =
   (...ends: string[]): boolean =>
     names.every((name) => ends.includes(name))
 
+/**
+ * Drops the followers' reports that would arrive while the leader has no link to this member. Such a report moves the
+ * leader by the rule for a link that is down, so a test would otherwise depend on luck.
+ */
+function hideGaps({ world }: Awaited<ReturnType<typeof startLinkStage>>, name: string): void {
+  for (const { member } of world.machines) {
+    if (member === undefined) continue
+    const step = member.step.bind(member)
+    const isLinked = (): boolean => [...(member.peer?.zab.links.values() ?? [])].some(({ peer }) => peer.name === name)
+    member.step = (input) => {
+      if (input.type !== 'message' || input.message.type !== 'reach' || isLinked()) step(input)
+    }
+  }
+}
+
 for (const seed of [1, 2, 3])
   describe(`a bad link, with seed ${seed} @slow`, () => {
-    it('moves a leader that loses large frames once, and the writer keeps its lock', async () => {
-      await using stage = await startLinkStage({ seed })
-      stage.paths.loses = involves('a')
-      void stage.write('b', 20_000)
-      await stage.advance(16_000)
-      assert.deepEqual([stage.harmed('bc'), stage.successors], [[], ['c']])
-    })
-
     it('lets a newcomer join whose path from the leader loses large frames', async () => {
       await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
       stage.paths.loses = involves('a', 'edge')
+      hideGaps(stage, 'edge')
       const began = stage.world.now
       assert.equal(await stage.until(stage.join('edge')), true)
       assert.ok(stage.world.now - began < 10_000)
@@ -28,14 +36,14 @@ for (const seed of [1, 2, 3])
 
     it('moves the leader again only after ten minutes', async () => {
       await using stage = await startLinkStage({ seed })
+      await stage.until(stage.join('edge'))
+      hideGaps(stage, 'edge')
       const counts = []
-      for (const waitMs of [0, 570_000, 30_000]) {
+      for (const waitMs of [0, 560_000, 40_000]) {
         await stage.advance(waitMs)
-        // The writer is always the same, because a voter whose own link has failed is no candidate.
-        const leader = stage.leader() as string
-        stage.paths.loses = involves('b', leader)
-        void stage.write('b', 20_000)
-        await stage.advance(7000)
+        stage.paths.loses = involves('edge', stage.leader() as string)
+        void stage.write('a', 20_000)
+        await stage.advance(12_000)
         stage.paths.loses = () => false
         counts.push(stage.successors.length)
       }
@@ -43,14 +51,39 @@ for (const seed of [1, 2, 3])
     })
 
     it('moves the leader for a link that is down, even right after another hand-over', async () => {
-      await using stage = await startLinkStage({ seed })
-      stage.paths.loses = involves('a', 'b')
-      void stage.write('b', 20_000)
-      await stage.advance(16_000)
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      stage.paths.loses = involves('a', 'edge')
+      await stage.until(stage.join('edge'))
       stage.paths.loses = () => false
-      for (const [from, to] of ['ca', 'ac'] as const) stage.world.network.block(from as string, to as string)
+      await stage.advance(1000)
+      const second = stage.leader() as string
+      stage.world.network.block(second, 'edge')
+      stage.world.network.block('edge', second)
       await stage.advance(15_000)
-      assert.deepEqual(stage.successors, ['c', 'b'])
+      assert.equal(stage.successors.length, 2)
+    })
+
+    for (const [voters, sick, healthy] of [
+      ['abc', 'b', 'ac'],
+      ['abcde', 'de', 'abc'],
+    ] as const)
+      it(`keeps the leader of ${voters} if the machine of ${sick} loses a large write`, async () => {
+        await using stage = await startLinkStage({ seed, voters })
+        stage.paths.loses = (from, to) => sick.includes(from) !== sick.includes(to)
+        void stage.write(sick.charAt(0), 5000)
+        stage.every(500, () => stage.write('c', 10))
+        await stage.advance(30_000)
+        assert.deepEqual([stage.harmed(healthy), stage.successors], [[], []])
+      })
+
+    it("keeps the locks at the leader's site if a large write from elsewhere is lost on the way there", async () => {
+      await using stage = await startLinkStage({ seed })
+      await stage.until(stage.join('edge'))
+      const lock = await stage.until(stage.coord('edge').lock('/locks/edge'))
+      stage.paths.loses = (from, to) => 'bc'.includes(from) !== 'bc'.includes(to)
+      void stage.write('b', 5000)
+      await stage.advance(30_000)
+      assert.deepEqual([stage.harmed('ac'), lock.held], [[], true])
     })
 
     it('lets a newcomer join whose path from the leader resets large frames', async () => {
@@ -67,14 +100,11 @@ for (const seed of [1, 2, 3])
     it('keeps the leader if a proxy resets a newcomer twice during its snapshot', async () => {
       await using stage = await startLinkStage({ seed, dataBytes: 5_000_000 })
       stage.narrow('abc', ['edge'], 375)
+      hideGaps(stage, 'edge')
       const joining = stage.join('edge')
       for (const ms of [6000, 3000]) {
         await stage.advance(ms)
-        // A report that arrives while the link is down moves the leader by the other rule.
-        for (const name of 'bc') stage.world.network.block(name, 'a')
         stage.world.network.reset(stage.machine('a').process, stage.machine('edge').process)
-        await stage.advance(300)
-        for (const name of 'bc') stage.world.network.unblock(name, 'a')
       }
       assert.deepEqual([await stage.until(joining), stage.successors], [true, []])
     })

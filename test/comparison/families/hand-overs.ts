@@ -84,10 +84,10 @@ const awaitedRejection: Scenario = {
 }
 
 /**
- * Makes the paths from and to `sick` lose large frames. Test ensembles have no such fault, so this watches what each
+ * Makes the paths that have all of these `ends` lose large frames. Test ensembles have no such fault, so this watches what each
  * member sends, and delays the frame with a large message for ever. Nothing overtakes it on its connection.
  */
-function loseLargeFrames(ensemble: TestEnsemble, sick: Coord): void {
+function loseLargeFrames(ensemble: TestEnsemble, ends: readonly Coord[]): void {
   for (const { self, network } of ensemble.members()) {
     const links = network?.links ?? assert.fail('the member has no links')
     const [send, flush] = [links.send.bind(links), links.flush.bind(links)]
@@ -95,7 +95,8 @@ function loseLargeFrames(ensemble: TestEnsemble, sick: Coord): void {
     const from = coordOf(self.id)
     const stuck: Coord[] = []
     links.send = (id, parts) => {
-      if (parts.some(({ length }) => length > 1400) && [from, coordOf(id)].includes(sick)) stuck.push(coordOf(id))
+      if (parts.some(({ length }) => length > 1400) && ends.every((end) => end === from || end === coordOf(id)))
+        stuck.push(coordOf(id))
       send(id, parts)
     }
     links.flush = (requester) => {
@@ -114,7 +115,7 @@ const wrongMtu: Scenario = {
     await makeLeader(ensemble, leader)
     const [own, other] = await ensemble.until(Promise.all([writer.lock('/own'), bystander.lock('/other')]))
     await ensemble.advance(3000 + ((seed * 613) % 2800))
-    loseLargeFrames(ensemble, leader)
+    loseLargeFrames(ensemble, [leader])
     const outcome = new CallOutcomes(ensemble)
     outcome.observe('large write', () => writer.create('/large', new Uint8Array(20_000)))
     await ensemble.advance(30_000)
@@ -123,4 +124,26 @@ const wrongMtu: Scenario = {
   },
 }
 
-export const scenarios = (): Iterable<Scenario> => [...frozenVoters(), stalledDisk, awaitedRejection, wrongMtu]
+const strandedObserver: Scenario = {
+  name: 'a wrong MTU between the leader and an observer',
+  async run(api, { seed }) {
+    await using ensemble = await api.createTestEnsemble({ size: 3, seed, durable: true, networkDelayMs: 1 })
+    const [leader, writer] = ensemble.coords
+    await makeLeader(ensemble, leader)
+    const observer = await ensemble.join({ role: 'observer' })
+    const lock = await ensemble.until(observer.lock('/own'))
+    await ensemble.advance(3000 + ((seed * 613) % 2800))
+    loseLargeFrames(ensemble, [leader, observer])
+    await ensemble.until(writer.create('/large', new Uint8Array(20_000)))
+    await ensemble.advance(30_000)
+    return { results: { state: observer.state }, costs: { 'lock is lost': !lock.held } }
+  },
+}
+
+export const scenarios = (): Iterable<Scenario> => [
+  ...frozenVoters(),
+  stalledDisk,
+  awaitedRejection,
+  wrongMtu,
+  strandedObserver,
+]
