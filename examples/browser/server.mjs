@@ -47,7 +47,10 @@ await serveClients(coord, {
 server.listen(port, '127.0.0.1', () => console.log(`http://localhost:${port}`))
 
 async function shutDown() {
-  server.close()
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  await new Promise((resolve) => server.close(resolve))
   await coord.close() // the pages move to another process
 }
 let stopping // a signal can arrive twice

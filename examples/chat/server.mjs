@@ -104,6 +104,9 @@ http.listen(webPorts[index], '127.0.0.1', () => console.log(`${origins[index]} (
 
 async function shutDown() {
   clearInterval(polling)
+  // Without this header, a busy keep-alive connection keeps the server open.
+  http.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  http.keepAliveTimeout = 1000 // closes the other connections soon after their last response
   // Closing Socket.IO first hands the clients' sessions to the other servers.
   await io.close()
   await coord.close()

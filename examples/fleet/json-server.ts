@@ -24,6 +24,12 @@ export function jsonServer(routes: () => Routes | undefined): Server {
   return server
 }
 
+/** Stops accepting connections, and gives the open requests some time to finish. */
+export async function closeServer(server: Server): Promise<void> {
+  setTimeout(() => server.closeAllConnections(), 2000).unref()
+  await new Promise((resolve) => server.close(resolve))
+}
+
 async function answer(routes: Routes | undefined, request: IncomingMessage): Promise<Answer> {
   if (routes === undefined) return [503, { error: 'joining the ensemble' }]
   const name = `${request.method} ${request.url}`

@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import type { Held } from 'embedded-coord/recipes'
 import { hasCode, isOutage } from './coord-errors.ts'
-import { type Answer, BadRequest, jsonServer, type Routes } from './json-server.ts'
+import { type Answer, BadRequest, closeServer, jsonServer, type Routes } from './json-server.ts'
 import { type Order, Orders } from './orders.ts'
 
 const name = requireEnv('NAME')
@@ -40,10 +40,9 @@ const coord = await joinEnsemble({
   signal: stopping.signal,
 })
 stopping.signal.addEventListener('abort', () => {
-  server.close()
   // Close the session so that other processes need not wait for it to expire. That requires a quorum, which is missing
   // if all processes stop at once, so limit the wait.
-  void coord.close({ timeoutMs: 500 })
+  void closeServer(server).then(() => coord.close({ timeoutMs: 500 }))
 })
 
 await createMissing('/job', { beat: 0 })

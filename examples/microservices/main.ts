@@ -1,7 +1,7 @@
 /** Starts the service that NAME selects. Its member accepts WebSocket connections on the service's own HTTP port. */
 import { joinEnsemble } from 'embedded-coord'
 import type { Registration } from 'embedded-coord/recipes'
-import { jsonServer, type Routes } from '../fleet/json-server.ts'
+import { closeServer, jsonServer, type Routes } from '../fleet/json-server.ts'
 import { billing } from './billing.ts'
 import { gateway } from './gateway.ts'
 import { orders } from './orders.ts'
@@ -19,9 +19,8 @@ let registration: Registration | undefined
 async function shutDown(): Promise<void> {
   // Keep serving until the callers know. Limit the waits, because there is no quorum if all services stop together.
   await registration?.drain({ graceMs: 500, timeoutMs: 1000 })
-  server.close()
+  await closeServer(server)
   await coord.close({ timeoutMs: 500 })
-  server.closeAllConnections()
 }
 
 let isStopping = false // a signal can arrive twice

@@ -38,6 +38,9 @@ app.register(async (chat) => {
     visitor.on('close', () => visitors.delete(visitor))
   })
 })
+app.addHook('preClose', async () => {
+  app.server.keepAliveTimeout = 1000 // otherwise, the connection of an open request delays the shutdown by 72 s
+})
 let stopping // a signal can arrive twice
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= app.close()))
 await app.listen({ port: Number(process.env.PORT ?? 3000), host: '127.0.0.1' })

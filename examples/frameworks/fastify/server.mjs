@@ -19,6 +19,9 @@ const app = Fastify()
 app.register(coordination)
 app.get('/ready', (_request, reply) => reply.code(app.coord.state === 'connected' ? 200 : 503).send())
 app.get('/', async () => ({ visits: await app.coord.counter('/visits').add(1) }))
+app.addHook('preClose', async () => {
+  app.server.keepAliveTimeout = 1000 // otherwise, the connection of an open request delays the shutdown by 72 s
+})
 let stopping // a signal can arrive twice
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (stopping ??= app.close()))
 await app.listen({ port: Number(process.env.PORT ?? 3000), host: '127.0.0.1' })

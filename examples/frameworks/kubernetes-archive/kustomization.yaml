@@ -12,8 +12,8 @@ patches:
       spec:
         template:
           spec:
-            # 5 s for the last requests, 5 s for running work, 30 s for the archive, and a margin.
-            terminationGracePeriodSeconds: 45
+            # 10 s for the last requests, 5 s for running work, 30 s for the archive, and a margin.
+            terminationGracePeriodSeconds: 50
             containers:
               - name: orders
                 env:

@@ -41,7 +41,12 @@ const server = createServer(async (request, response) => {
 const drainMs = 5000
 async function shutDown() {
   await sleep(drainMs)
-  server.close()
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  // Limit the wait for open requests, because the member must close before the pod is killed.
+  setTimeout(() => server.closeAllConnections(), 5000).unref()
+  await new Promise((resolve) => server.close(resolve))
   // End the pool last, because the member uploads its remaining writes while it closes.
   await coord.close({ timeoutMs: 5000 })
   await pool.end()

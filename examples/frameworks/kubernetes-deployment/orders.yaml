@@ -73,7 +73,8 @@ spec:
     spec:
       serviceAccountName: orders
       automountServiceAccountToken: true
-      terminationGracePeriodSeconds: 30
+      # 10 s for the last requests, 22 s for coord.close(), and a margin.
+      terminationGracePeriodSeconds: 35
       # Prefer one pod per node, so that a node failure leaves a majority running.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -34,8 +34,12 @@ const server = createServer(async (request, response) => {
 const drainMs = 5000
 async function shutDown() {
   await sleep(drainMs)
-  server.close()
-  // Do not wait for open HTTP connections: the member must hand over its vote before the pod is killed.
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  // Limit the wait for open requests, because the member must hand over its vote before the pod is killed.
+  setTimeout(() => server.closeAllConnections(), 5000).unref()
+  await new Promise((resolve) => server.close(resolve))
   await coord.close()
 }
 let stopping // a signal can arrive twice

@@ -42,7 +42,12 @@ const server = createServer(async (request, response) => {
 }).listen(Number(port), httpHost)
 
 async function shutDown() {
-  server.close()
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  // Limit the wait for open requests, because the member must hand over its vote before the replica is killed.
+  setTimeout(() => server.closeAllConnections(), 5000).unref()
+  await new Promise((resolve) => server.close(resolve))
   // End the pool last, because the member uses the lease while it closes.
   await coord.close()
   await pool.end()

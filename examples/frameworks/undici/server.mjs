@@ -9,6 +9,9 @@ const registration = await coord.services.register('web', { url: `http://127.0.0
 
 async function shutDown() {
   await registration.drain({ graceMs: 1000, timeoutMs: 3000 })
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
   await once(server.close(), 'close')
   await coord.close()
 }

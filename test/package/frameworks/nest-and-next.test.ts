@@ -20,7 +20,7 @@ describeWebExample({
 })
 
 describe('a deploy of the next example', () => {
-  it('builds without joining, and finishes a request and a job after SIGTERM', async () => {
+  it('builds without joining, finishes its requests and a job after SIGTERM, and ends its keep-alive connections', async () => {
     const folder = installExample('next')
     try {
       // Without COORD_PORT, a build that joins the ensemble fails.

@@ -1,7 +1,13 @@
 /** The examples that serve requests, for outages.test.ts. Next.js needs its own build, and has next-shutdown.ts. */
+export type ExampleRequest = readonly [method: string, path: string, body?: object]
+
 interface Example {
-  /** The method, path and body of a request that needs a quorum, if the example has one. */
-  readonly request?: readonly [method: string, path: string, body?: object]
+  /** A request that needs a quorum, if the example has one. */
+  readonly request?: ExampleRequest
+  /** The example closes no HTTP server. It uses gRPC, or its event streams end only with `process.exit()`. */
+  readonly closesNoServer?: boolean
+  /** The example closes the connections that are still open after a time limit. */
+  readonly limitsItsWait?: boolean
   /** Nest raises the signal again when it has closed. */
   readonly endsBySignal?: boolean
 }
@@ -12,19 +18,19 @@ const order: Example = { request: ['POST', '/orders', { id: 'a', items: 1 }] }
 export const servingExamples: Readonly<Record<string, Example>> = {
   'browser/server.mjs': {},
   'chat/server.mjs': {},
-  'fleet/service.ts': { request: ['PUT', '/config', { itemsMax: 3 }] },
-  'microservices/main.ts': order,
-  'shop/shop.ts': order,
+  'fleet/service.ts': { request: ['PUT', '/config', { itemsMax: 3 }], limitsItsWait: true },
+  'microservices/main.ts': { ...order, limitsItsWait: true },
+  'shop/shop.ts': { ...order, closesNoServer: true },
   'workers/server.ts': visit,
   'frameworks/express/server.mjs': visit,
   'frameworks/fastify/server.mjs': visit,
   'frameworks/fastify-websocket/server.mjs': visit,
-  'frameworks/grpc/server.mjs': {},
+  'frameworks/grpc/server.mjs': { closesNoServer: true },
   'frameworks/kubernetes/server.mjs': visit,
-  'frameworks/kubernetes-archive/server.mjs': visit,
-  'frameworks/kubernetes-deployment/server.mjs': visit,
+  'frameworks/kubernetes-archive/server.mjs': { ...visit, limitsItsWait: true },
+  'frameworks/kubernetes-deployment/server.mjs': { ...visit, limitsItsWait: true },
   'frameworks/machines/server.mjs': visit,
   'frameworks/nest/src/main.ts': { ...visit, endsBySignal: true },
-  'frameworks/postgres-replicas/server.mjs': visit,
+  'frameworks/postgres-replicas/server.mjs': { ...visit, limitsItsWait: true },
   'frameworks/undici/server.mjs': {},
 }

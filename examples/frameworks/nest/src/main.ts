@@ -1,6 +1,7 @@
 import 'reflect-metadata'
-import { Controller, Get, Inject, Module } from '@nestjs/common'
-import { NestFactory } from '@nestjs/core'
+import type { Server } from 'node:http'
+import { type BeforeApplicationShutdown, Controller, Get, Inject, Module } from '@nestjs/common'
+import { HttpAdapterHost, NestFactory } from '@nestjs/core'
 import type { Coord } from 'embedded-coord'
 import { COORD, CoordModule } from './coord.module'
 import { MailWorker } from './mail.worker'
@@ -16,7 +17,17 @@ class VisitsController {
 }
 
 @Module({ imports: [CoordModule], controllers: [VisitsController], providers: [MailWorker] })
-class AppModule {}
+class AppModule implements BeforeApplicationShutdown {
+  constructor(@Inject(HttpAdapterHost) private readonly host: HttpAdapterHost) {}
+
+  // Nest closes its server after this hook, and waits for all connections to end.
+  beforeApplicationShutdown(): void {
+    const server: Server = this.host.httpAdapter.getHttpServer()
+    // Without this header, a busy keep-alive connection keeps the server open.
+    server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+    server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  }
+}
 
 async function main(): Promise<void> {
   const app = await NestFactory.create(AppModule, { logger: ['error', 'warn'] })
