@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { onAbort } from '../../../lib/system/aborts.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
+import { capturedWarnings } from '../../support/system-faults.ts'
 
 describe('onAbort', () => {
   it('adds one abort listener for all callbacks and removes it when the last callback is unregistered', () => {
@@ -50,5 +51,15 @@ describe('an AbortSignal shared by many calls', () => {
       assert.equal(one.reason.cause.message, 'enough')
     }
     assert.equal(getEventListeners(signal, 'abort').length, 0)
+  })
+})
+
+describe("a lock's signal", () => {
+  it('takes many listeners without a warning', async () => {
+    await using coord = await joinEnsemble()
+    await using lock = await coord.lock('/ledger')
+    using warnings = capturedWarnings()
+    for (let count = 0; count < 20; count += 1) lock.signal.addEventListener('abort', () => {})
+    assert.deepEqual(warnings.messages, [])
   })
 })
