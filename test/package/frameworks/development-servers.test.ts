@@ -112,7 +112,10 @@ describe('a development server', () => {
         import { joined } from '../plugins/coord.js'
         export default async () => {
           const shared = await joinEnsemble({ share: 'shared' }).catch(({ message }) => message)
-          return { version: 1, shared, visits: await (await joined).counter('/visits').add(1) }
+          const coord = await joined
+          // The callback delays close(), so the next thread starts while this one still has the store.
+          coord.withLock('/busy', () => new Promise(() => {})).catch(() => {})
+          return { version: 1, shared, visits: await coord.counter('/visits').add(1) }
         }`,
       )
       const server = project.start('nitro dev --host 127.0.0.1', port)
