@@ -23,7 +23,8 @@ const coord = await joinEnsemble({
 })
 
 const sources = coord.namespace<Source>('/')
-const worker = await sources.workers(sourcesPath).work(
+// A source's failures never reset. With the default of 10, a file that is missing for 90 s would never be read again.
+const worker = await sources.workers(sourcesPath, { attempts: 1_000_000 }).work(
   async ({ name, file }, run) => {
     const path = `${collectedPath}/${name}`
     // Resume from the offset that the previous collector stored.
@@ -46,7 +47,7 @@ const worker = await sources.workers(sourcesPath).work(
   },
   { capacity: Number.POSITIVE_INFINITY },
 )
-// A failed task (a missing file, for example) is retried by this or another collector.
+// A failed task (a missing file, for example) is retried after at most 30 s, usually by the same collector.
 worker.on('failed', (error, task) => console.error(`${task}: ${String(error)}`))
 
 stopping.signal.addEventListener('abort', () => {
