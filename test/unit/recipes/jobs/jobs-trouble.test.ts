@@ -15,6 +15,20 @@ const open = <const S extends number>(size: S, networkDelayMs = 1) =>
 const test = testWith(() => open(1), 'coords')
 
 describe('a job queue under adverse conditions', () => {
+  it('does not blame the event loop if a job finishes in a network partition @slow', async () => {
+    await using ensemble = await open(3)
+    const [a, b, c] = ensemble.coords
+    await ensemble.until(start(a, () => ensemble.sleep(15_000)))
+    await ensemble.until(b.jobs('mails').submit('ann'))
+    await ensemble.advance(500)
+    const warnings = await warningsDuring(async () => {
+      ensemble.partition([a], [b, c])
+      await ensemble.advance(16_000)
+    })
+    const warning = warnings.find(({ message }) => message.includes('may also have run it'))
+    assert.match(warning?.detail ?? '', /^Run `embedded-coord why` for the cause\. If it is a stall/)
+  })
+
   it('does not run a delayed job early when the wall clock of the dispatcher or the ensemble leader jumps @slow', async () => {
     for (const which of ['master', 'leader']) {
       await using ensemble = await open(3)
