@@ -80,7 +80,7 @@ export function explained(own: Overview, recent: readonly EventView[]): string {
       : [busyLeaderText(own.busyLeader)]),
     ...(own.missingLinks ?? []).map(missingLinkText),
     ...brokenLinkLines(recent),
-    ...slowStoreNotes(own.slowCommits),
+    ...slowStoreNotes(own.slowCommits).map((note) => `${own.name}: ${note}`),
     ...(own.damage === undefined ? [] : [`its store: ${own.damage}`]),
     ...(own.serving ? leaseFailureLines(own.bootstrapLease) : []),
     ...memoryWarnings(own.memory),

@@ -46,7 +46,7 @@ describe('the report of a slow store @slow', () => {
         await ensemble.advance(syncMs + 20)
       }
       assert.equal(slow.member.written.commits - before, writes)
-      assert.equal(/its store was slow in 3 consecutive writes/.test(why(slow)), isNamed)
+      assert.equal(why(slow).includes(`${slow.member.name}: its store was slow in 3 consecutive writes`), isNamed)
       assert.deepEqual(Object.keys(notesOf(ensemble.coords)), isNamed ? [slow.member.name] : [])
       ensemble.slowDisk(slow, 2)
       await ensemble.advance(601_000)
