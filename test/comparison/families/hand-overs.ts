@@ -85,7 +85,7 @@ const awaitedRejection: Scenario = {
 
 /**
  * Makes the paths that have all of these `ends` lose large frames. Test ensembles have no such fault, so this watches what each
- * member sends, and delays the frame with a large message for ever. Nothing overtakes it on its connection.
+ * member sends, and delays the frame with a large message indefinitely. Nothing overtakes it on its connection.
  */
 function loseLargeFrames(ensemble: TestEnsemble, ends: readonly Coord[]): void {
   for (const { self, network } of ensemble.members()) {
