@@ -43,6 +43,8 @@ for (const [name, login] of Object.entries(logins))
       'a failed assertion': failedAssertion,
       'a wrapped assertion': () => new Error(`denied: ${failedAssertion().message}`, { cause: failedAssertion() }),
       'an assertion among several errors': () => new AggregateError([failedAssertion(), new Error('no session')]),
+      'a wrapper that keeps the assertion in a field': () =>
+        Object.assign(new Error(failedAssertion().message), { originalError: failedAssertion() }),
       'a renamed assertion': () => Object.assign(failedAssertion(), { name: 'Error' }),
       'the settled results of several checks': () =>
         new Error('denied', { cause: [{ status: 'rejected', reason: failedAssertion() }] }),
