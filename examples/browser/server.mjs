@@ -50,6 +50,8 @@ async function shutDown() {
   // Without this header, a busy keep-alive connection keeps the server open.
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
   server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  // A browser also opens spare connections, which send no request and would keep the server open.
+  setTimeout(() => server.closeAllConnections(), 1000).unref()
   await new Promise((resolve) => server.close(resolve))
   await coord.close() // the pages move to another process
 }

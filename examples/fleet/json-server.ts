@@ -1,5 +1,6 @@
 /** A minimal JSON-over-HTTP server for this example. */
 import { createServer, type IncomingMessage, type Server } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CoordError } from 'embedded-coord'
 
 /** A route's response: the HTTP status and a body to send as JSON. */
@@ -26,8 +27,7 @@ export function jsonServer(routes: () => Routes | undefined): Server {
 
 /** Stops accepting connections, and gives the open requests some time to finish. */
 export async function closeServer(server: Server): Promise<void> {
-  setTimeout(() => server.closeAllConnections(), 2000).unref()
-  await new Promise((resolve) => server.close(resolve))
+  await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(2000, undefined, { ref: false })])
 }
 
 async function answer(routes: Routes | undefined, request: IncomingMessage): Promise<Answer> {

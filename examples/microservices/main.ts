@@ -21,6 +21,7 @@ async function shutDown(): Promise<void> {
   await registration?.drain({ graceMs: 500, timeoutMs: 1000 })
   await closeServer(server)
   await coord.close({ timeoutMs: 500 })
+  server.closeAllConnections()
 }
 
 let isStopping = false // a signal can arrive twice

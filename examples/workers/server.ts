@@ -37,6 +37,7 @@ if (cluster.isPrimary) {
     // Without this header, a busy keep-alive connection keeps the server open.
     server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
     server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+    setTimeout(() => server.closeAllConnections(), 5000).unref() // for connections that never send a request
     return new Promise((resolve) => server.close(resolve))
   }
   coord.singleton('report', (term) => {

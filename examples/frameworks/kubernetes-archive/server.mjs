@@ -45,8 +45,7 @@ async function shutDown() {
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
   server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
   // Limit the wait for open requests, because the member must close before the pod is killed.
-  setTimeout(() => server.closeAllConnections(), 5000).unref()
-  await new Promise((resolve) => server.close(resolve))
+  await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(5000, undefined, { ref: false })])
   // End the pool last, because the member uploads its remaining writes while it closes.
   await coord.close({ timeoutMs: 5000 })
   await pool.end()

@@ -38,8 +38,7 @@ async function shutDown() {
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
   server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
   // Limit the wait for open requests, because the member must hand over its vote before the pod is killed.
-  setTimeout(() => server.closeAllConnections(), 5000).unref()
-  await new Promise((resolve) => server.close(resolve))
+  await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(5000, undefined, { ref: false })])
   await coord.close()
 }
 let stopping // a signal can arrive twice

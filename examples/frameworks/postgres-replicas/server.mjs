@@ -2,6 +2,7 @@
 // PostgreSQL, and must be able to connect to each other on port 7400. The ensemble's data is in memory only: jobs and
 // other data are lost if all replicas stop.
 import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import { postgresLease } from 'embedded-coord/adapters/bootstrap-postgres'
 import { health } from 'embedded-coord/adapters/metrics'
@@ -46,8 +47,7 @@ async function shutDown() {
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
   server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
   // Limit the wait for open requests, because the member must hand over its vote before the replica is killed.
-  setTimeout(() => server.closeAllConnections(), 5000).unref()
-  await new Promise((resolve) => server.close(resolve))
+  await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(5000, undefined, { ref: false })])
   // End the pool last, because the member uses the lease while it closes.
   await coord.close()
   await pool.end()

@@ -103,13 +103,15 @@ describe('an example that serves requests', () => {
       assert.doesNotMatch(output(), /closes during a request/)
       assert.equal(child.exitCode ?? child.signalCode, servingExamples[file]?.endsBySignal ? 'SIGINT' : 0, output())
     }
-    return { port, expectStatus, prints, stop, [Symbol.dispose]: () => signalGroup('SIGKILL') }
+    return { port, pid: child.pid, expectStatus, prints, stop, [Symbol.dispose]: () => signalGroup('SIGKILL') }
   }
 
   async function checkShutdown(file: string, request: ExampleRequest = ['GET', '/']): Promise<void> {
     await using voter = await joinEnsemble({ listen: { port: 0 }, storage: memoryStorage() })
     // An example's own time limit would hide a connection that stays open, and cut a request on a slow machine.
-    using example = await start(file, voter, (code) => code.replace(/(closeAllConnections\(\), )\w+/, '$1 3_600_000'))
+    using example = await start(file, voter, (code) =>
+      code.replace(/(?<=closeAllConnections\(\), )\w+|\w+(?=, void 0, \{ ref: false)/, '3_600_000'),
+    )
     await Promise.all([example.prints('handles signals'), example.expectStatus(request, 2)])
     await stopBehindProxy(example.port, request, example)
   }
@@ -133,14 +135,14 @@ describe('an example that serves requests', () => {
       it(`finishes its requests, and ends its keep-alive connections: ${file}`, () => checkShutdown(file, request))
 
     if (limitsItsWait)
-      it(`ends a connection that has never sent a request: ${file}`, async () => {
+      it(`closes its coord beside a connection that has never sent a request: ${file}`, async () => {
         await using voter = await joinEnsemble({ listen: { port: 0 }, storage: memoryStorage() })
         using example = await start(file, voter)
         await Promise.all([example.prints('handles signals'), example.expectStatus(request, 2)])
         const unused = await rawSocket(example.port)
         unused.resume()
         await example.expectStatus(request, 2) // the server accepts connections in order
-        await example.stop()
+        await Promise.all([example.stop(), example.prints(`${example.pid} has closed`).then(() => unused.destroy())])
       })
   }
 

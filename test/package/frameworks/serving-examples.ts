@@ -6,7 +6,7 @@ interface Example {
   readonly request?: ExampleRequest
   /** The example closes no HTTP server. It uses gRPC, or its event streams end only with `process.exit()`. */
   readonly closesNoServer?: boolean
-  /** The example closes the connections that are still open after a time limit. */
+  /** The example stops waiting for open connections after a time limit. */
   readonly limitsItsWait?: boolean
   /** Nest raises the signal again when it has closed. */
   readonly endsBySignal?: boolean
@@ -16,12 +16,12 @@ const visit: Example = { request: ['GET', '/'] }
 const order: Example = { request: ['POST', '/orders', { id: 'a', items: 1 }] }
 
 export const servingExamples: Readonly<Record<string, Example>> = {
-  'browser/server.mjs': {},
+  'browser/server.mjs': { limitsItsWait: true },
   'chat/server.mjs': {},
   'fleet/service.ts': { request: ['PUT', '/config', { itemsMax: 3 }], limitsItsWait: true },
   'microservices/main.ts': { ...order, limitsItsWait: true },
   'shop/shop.ts': { ...order, closesNoServer: true },
-  'workers/server.ts': visit,
+  'workers/server.ts': { ...visit, limitsItsWait: true },
   'frameworks/express/server.mjs': visit,
   'frameworks/fastify/server.mjs': visit,
   'frameworks/fastify-websocket/server.mjs': visit,

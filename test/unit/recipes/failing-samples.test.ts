@@ -35,7 +35,7 @@ class Application implements AsyncDisposable {
   }
 
   async store(value: unknown): Promise<void> {
-    if (this.isDown) throw new Error('the database is down')
+    if (this.isDown) throw new TypeError('fetch failed', { cause: new Error('the database is down') })
     this.stored.push(value)
   }
 
@@ -152,12 +152,14 @@ describe('the consumer of queues.md @slow', () => {
   it('sets aside the items that are at fault, and sends the others', async () => {
     await using app = await Application.open()
     const text = app.coord.namespace<string>('/', { valueEncoding: 'utf8' })
-    for (const value of ['{', '"nobody"', '"ann"']) await text.queue('/mails').put(value)
+    for (const value of ['{', 'null', '"nobody"', '"ann"']) await text.queue('/mails').put(value)
     const invalid = Object.assign(new Error('unknown recipient'), { code: 'INVALID_ADDRESS' })
-    void app.run(queueConsumer(), { send: (to: string) => (to === 'nobody' ? Promise.reject(invalid) : app.store(to)) })
+    void app.run(queueConsumer(), {
+      send: (to: string) => (to.trim() === 'nobody' ? Promise.reject(invalid) : app.store(to)),
+    })
     await app.ensemble.advance(minuteMs)
     assert.deepEqual(app.stored, ['ann'])
-    assert.deepEqual([await text.queue('/mails').size(), await text.queue('/failed-mails').size()], [0, 2])
+    assert.deepEqual([await text.queue('/mails').size(), await text.queue('/failed-mails').size()], [0, 3])
   })
 
   it('ends when its coord closes during an outage, which does not count against the item', async () => {
@@ -174,6 +176,28 @@ describe('the consumer of queues.md @slow', () => {
 })
 
 describe('the compensation of workflow-patterns.md', () => {
+  it('cancels the car while the service of the hotel is down @slow', async () => {
+    await using app = await Application.open()
+    const calls: string[] = []
+    const serviceOf = (action: string) => async (what: string) => {
+      if (what === 'hotel') throw new Error('the service is down')
+      calls.push(action)
+    }
+    const code = between(
+      snippetOf('docs/guides/workflow-patterns.md', 'Compensation'),
+      'await trips.work',
+      'console.log',
+    )
+    const trips = app.coord.jobs('trips')
+    const scope = { trips, book: serviceOf('book'), cancel: serviceOf('cancel') }
+    await app.ensemble.until(
+      app.run(code.replace("book('hotel', run.key))", "book('hotel', run.key), { attempts: 1 })"), scope),
+    )
+    await app.ensemble.until(trips.submit('Rome'))
+    await app.ensemble.advance(minuteMs)
+    assert.deepEqual([...new Set(calls)], ['book', 'cancel'])
+  })
+
   it('cancels the booking of a step whose process has crashed @slow', async () => {
     await using app = await Application.open()
     const [first, second, third] = app.ensemble.coords

@@ -22,7 +22,8 @@ class AppModule implements BeforeApplicationShutdown {
 
   // Nest closes its server after this hook, and waits for all connections to end.
   beforeApplicationShutdown(): void {
-    const server: Server = this.host.httpAdapter.getHttpServer()
+    const server: Server | undefined = this.host.httpAdapter?.getHttpServer()
+    if (server === undefined) return
     // Without this header, a busy keep-alive connection keeps the server open.
     server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
     server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
