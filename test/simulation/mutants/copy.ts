@@ -17,6 +17,7 @@ const parts = [
   'test/simulation/search',
   'test/simulation/world',
   'test/simulation/swarm',
+  'test/support/bad-paths.ts',
   'test/support/bare.ts',
   'test/support/reduced.ts',
   'test/support/thresholds',
