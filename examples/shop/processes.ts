@@ -4,8 +4,12 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Coord } from 'embedded-coord'
 
-/** Keeps `count` processes running. Resolves to a function that returns their pids. */
-export async function keepProcesses(coord: Coord<unknown>, count: number): Promise<() => readonly number[]> {
+/** Keeps `count` processes running until `stopping` aborts. Resolves to a function that returns their pids. */
+export async function keepProcesses(
+  coord: Coord<unknown>,
+  count: number,
+  stopping: AbortSignal,
+): Promise<() => readonly number[]> {
   const group = await coord.namespace<number>('/').group('/processes').join(process.pid)
   const pids = (): readonly number[] => group.members.flatMap(({ data }) => data ?? [])
   const start = async (signal: AbortSignal): Promise<void> => {
@@ -21,7 +25,7 @@ export async function keepProcesses(coord: Coord<unknown>, count: number): Promi
         if (group.size >= count) await once(group, 'left', { signal })
         // Wait briefly: during a full shutdown, this process is about to be stopped as well.
         await sleep(1000, undefined, { signal })
-        if (group.size < count) await start(signal)
+        if (group.size < count && !stopping.aborted) await start(signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error

@@ -35,12 +35,11 @@ const reports = coord.jobs('reports')
 await reports.work(async () => write('reports.txt', `${await coord.counter('/orders').get()} orders so far`))
 reports.schedule('nightly', process.env['SHOP_REPORT'] ?? '0 3 * * *', {})
 
-async function stop(): Promise<void> {
-  await coord.close()
-  process.exit()
-}
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void stop())
-await coord.topic('/stop').subscribe(() => void stop())
+const stopping = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopping.abort())
+await coord.topic('/stop').subscribe(() => stopping.abort())
 
-const processes = await keepProcesses(coord, 3)
-await serveShop(coord, { port: Number(process.env['PORT'] ?? 8080), mails, processes })
+const processes = await keepProcesses(coord, 3, stopping.signal)
+await serveShop(coord, { port: Number(process.env['PORT'] ?? 8080), mails, processes, stopping: stopping.signal })
+await coord.close() // last, because the open requests need it
+process.exit()

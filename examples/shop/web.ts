@@ -10,6 +10,7 @@ interface Shop {
   readonly port: number
   readonly mails: Jobs<Mail>
   readonly processes: () => readonly number[]
+  readonly stopping: AbortSignal
 }
 
 /** The shop's page, which shows new orders live in every browser. */
@@ -17,7 +18,8 @@ const page = `<!doctype html><title>Shop</title><h1>Shop</h1>
 <button onclick="fetch('/orders?customer=ann&product=tea', { method: 'POST' })">Order tea</button><ol id="orders"></ol>
 <script>new EventSource('/live').onmessage = ({ data }) => orders.append(Object.assign(document.createElement('li'), { textContent: data }))</script>`
 
-export async function serveShop(coord: Coord<unknown>, { port, mails, processes }: Shop): Promise<void> {
+/** Serves the shop until `stopping` aborts, and resolves when the open requests have finished. */
+export async function serveShop(coord: Coord<unknown>, { port, mails, processes, stopping }: Shop): Promise<void> {
   const orders = coord.counter('/orders')
   const live = coord.topic<string>('/live')
   const logins = coord.rateLimit('logins', { limit: 5, perMs: 15 * 60_000 })
@@ -65,12 +67,22 @@ export async function serveShop(coord: Coord<unknown>, { port, mails, processes 
         )
     }
   })
-  void listen(server, port)
+  await listen(server, port, stopping)
+  if (!stopping.aborted) await once(stopping, 'abort')
+
+  // The browsers reconnect to the process that takes over the port.
+  for (const response of watching) response.destroy()
+  // Without this header, a busy keep-alive connection keeps the server open.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'))
+  server.keepAliveTimeout = 1000 // closes the other connections soon after their last response
+  // A browser also opens spare connections, which send no request and would keep the server open.
+  setTimeout(() => server.closeAllConnections(), 5000).unref()
+  await once(server.close(), 'close')
 }
 
-/** Retries `listen` until the port is free. */
-async function listen(server: Server, port: number): Promise<void> {
-  while (!server.listening) {
+/** Retries `listen` until the port is free, or until `stopping` aborts. */
+async function listen(server: Server, port: number, stopping: AbortSignal): Promise<void> {
+  while (!server.listening && !stopping.aborted) {
     try {
       await once(server.listen(port, '127.0.0.1'), 'listening')
       console.log(`process ${process.pid} serves the shop at http://localhost:${port}`)

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
@@ -80,6 +83,31 @@ describe('examples/shop', () => {
     } finally {
       // The process group contains every process of the shop, including any that have just started.
       if (isAlive(-(first.pid as number))) process.kill(-(first.pid as number), 'SIGKILL')
+    }
+  })
+
+  it('finishes an open order on SIGTERM, and exits although a browser stays connected', async () => {
+    using folder = new TempFolder()
+    const [port] = (await freePorts(1)) as [number]
+    const env = { ...process.env, SHOP_DIR: folder.path, PORT: `${port}` }
+    const shop = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts'], { env, detached: true })
+    const output = outputOf(shop)
+    const exited = once(shop, 'exit')
+    try {
+      await until('the server', () => output().includes(`process ${shop.pid} serves`), limitMs, 100)
+      const [spare, order] = [connect(port, '127.0.0.1'), connect(port, '127.0.0.1')]
+      const [spareEnded, answer] = [text(spare), text(order)]
+      await new Promise((resolve) => order.write('POST /orders HTTP/1.1\r\nhost: shop\r\n', resolve))
+      const live = await fetch(`http://127.0.0.1:${port}/live`)
+
+      shop.kill('SIGTERM')
+      await assert.rejects(live.text(), { message: 'terminated' })
+      order.write('\r\n')
+      assert.match(await answer, /^HTTP\/1.1 200 .*\r\n\r\n1\n$/s)
+      assert.equal(await spareEnded, '')
+      assert.deepEqual(await exited, [0, null])
+    } finally {
+      if (isAlive(-(shop.pid as number))) process.kill(-(shop.pid as number), 'SIGKILL')
     }
   })
 })
