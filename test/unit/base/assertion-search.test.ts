@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import { hasAssertion } from '../../../lib/base/error-outline.ts'
+
+describe('the search for a failed assertion in an error', () => {
+  it('calls no getter of a response, because a promise that it rejects would end the process', () => {
+    let calls = 0
+    const response = Object.defineProperty({}, 'json', { enumerable: true, get: () => (calls += 1) })
+    assert.equal(hasAssertion(Object.assign(new Error('denied'), { response })), false)
+    assert.equal(calls, 0)
+  })
+
+  it('finds an assertion beside a getter that throws', () => {
+    const error = Object.defineProperty(new Error('denied'), 'body', { enumerable: true, get: () => assert.fail() })
+    assert.equal(hasAssertion(Object.assign(error, { original: new assert.AssertionError({ message: 'no' }) })), true)
+  })
+})
