@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { setImmediate } from 'node:timers/promises'
 import { hasAssertion } from '../../../lib/base/error-outline.ts'
 
 describe('the search for a failed assertion in an error', () => {
@@ -13,4 +14,17 @@ describe('the search for a failed assertion in an error', () => {
     const error = Object.defineProperty(new Error('denied'), 'body', { enumerable: true, get: () => assert.fail() })
     assert.equal(hasAssertion(Object.assign(error, { original: new assert.AssertionError({ message: 'no' }) })), true)
   })
+
+  for (const key of ['name', 'code', 'cause', 'errors']) {
+    it(`leaves no unhandled rejection if the getter of ${key} returns a promise`, async () => {
+      const reply = Object.defineProperty({}, key, { get: () => Promise.reject(new Error('already read')) })
+      assert.equal(hasAssertion(Object.assign(new Error('denied'), { reply })), false)
+      await setImmediate() // an unhandled rejection fails the test
+    })
+
+    it(`finds an assertion if the getter of ${key} throws`, () => {
+      const wrapper = { original: new assert.AssertionError({ message: 'no' }) }
+      assert.equal(hasAssertion(Object.defineProperty(wrapper, key, { get: () => assert.fail() })), true)
+    })
+  }
 })
