@@ -15,6 +15,40 @@ describe('the search for a failed assertion in an error', () => {
     assert.equal(hasAssertion(Object.assign(error, { original: new assert.AssertionError({ message: 'no' }) })), true)
   })
 
+  for (const [what, table] of Object.entries({
+    object: Object.fromEntries(Array.from({ length: 20_000 }, (_, index) => [`user-${index}`, { index }])),
+    array: Array.from({ length: 20_000 }, (_, index) => ({ index })),
+  }))
+    it(`does not list a large ${what} to which the error refers`, () => {
+      let [listings, reads] = [0, 0]
+      const users = new Proxy(table, {
+        ownKeys(target) {
+          listings += 1
+          return Reflect.ownKeys(target)
+        },
+        getOwnPropertyDescriptor(target, key) {
+          reads += 1
+          return Reflect.getOwnPropertyDescriptor(target, key)
+        },
+      })
+      const original = new assert.AssertionError({ message: 'no' })
+      assert.equal(hasAssertion(Object.assign(new Error('denied'), { users, original })), true)
+      assert.equal(listings, 0)
+      assert.ok(reads <= 1000, `${reads} reads`)
+    })
+
+  for (const [what, fieldsWith] of Object.entries({
+    'any field of the cause': (password: Error) => ({ cause: { password } }),
+    'errors that are kept by name': (password: Error) => ({ errors: { password } }),
+    'any field of another error': (inner: Error) => ({ previous: Object.assign(new Error('failed'), { inner }) }),
+    "the extensions of GraphQL's error": (originalError: Error) => ({ extensions: { originalError } }),
+    'a list of results': (reason: Error) => ({ results: [{ status: 'fulfilled' }, { status: 'rejected', reason }] }),
+  }))
+    it(`finds an assertion in ${what}`, () => {
+      const fields = fieldsWith(new assert.AssertionError({ message: 'no' }))
+      assert.equal(hasAssertion(Object.assign(new Error('denied'), fields)), true)
+    })
+
   for (const key of ['name', 'code', 'cause', 'errors']) {
     it(`leaves no unhandled rejection if the getter of ${key} returns a promise`, async () => {
       const reply = Object.defineProperty({}, key, { get: () => Promise.reject(new Error('already read')) })
