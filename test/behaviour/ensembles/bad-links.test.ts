@@ -17,7 +17,8 @@ function hideGaps({ world }: Awaited<ReturnType<typeof startLinkStage>>, name: s
     const step = member.step.bind(member)
     const isLinked = (): boolean => [...(member.peer?.zab.links.values() ?? [])].some(({ peer }) => peer.name === name)
     member.step = (input) => {
-      if (input.type !== 'message' || input.message.type !== 'reach' || isLinked()) step(input)
+      const isReport = input.type === 'message' && input.message.type === 'reach' && member.status?.role === 'leading'
+      if (!isReport || isLinked()) step(input)
     }
   }
 }
@@ -32,6 +33,42 @@ for (const seed of [1, 2, 3])
       assert.equal(await stage.until(stage.join('edge')), true)
       assert.ok(stage.world.now - began < 10_000)
       assert.deepEqual(stage.harmed(), [])
+    })
+
+    for (const voters of ['ab', 'abc', 'abcde'])
+      it(`lets a newcomer join if the machine of the leader of ${voters} loses large frames`, async () => {
+        await using stage = await startLinkStage({ seed, voters, dataBytes: 100_000 })
+        stage.paths.loses = involves('a')
+        hideGaps(stage, 'edge')
+        assert.deepEqual([await stage.until(stage.join('edge')), stage.harmed()], [true, []])
+      })
+
+    for (const [voters, far] of [
+      ['abc', []],
+      ['abc', ['b']],
+      ['abc', ['c']],
+      ['abcde', ['b', 'e']],
+    ] as const)
+      it(`keeps the leader of ${voters} if a bad line leads to a newcomer and ${far.join(' and ') || 'no voter'}`, async () => {
+        await using stage = await startLinkStage({ seed, voters, dataBytes: 100_000 })
+        const site = new Set(['edge', ...far])
+        stage.paths.loses = (from, to) => site.has(from) !== site.has(to)
+        hideGaps(stage, 'edge')
+        stage.every(125, () => stage.write('a', 10))
+        await stage.until(stage.join('edge'))
+        assert.deepEqual([stage.harmed(), stage.successors], [[], []])
+        void stage.write('a', 5000)
+        await stage.advance(30_000)
+        assert.deepEqual(stage.harmed('a'), [])
+      })
+
+    it('hands over to the far side of a bad line if most voters are there', async () => {
+      await using stage = await startLinkStage({ seed, voters: 'abcde', dataBytes: 100_000 })
+      const site = new Set(['edge', 'c', 'd', 'e'])
+      stage.paths.loses = (from, to) => site.has(from) !== site.has(to)
+      hideGaps(stage, 'edge')
+      assert.equal(await stage.until(stage.join('edge')), true)
+      assert.match(stage.successors.join(), /^[cde]$/)
     })
 
     it('moves the leader again only after ten minutes', async () => {

@@ -1,0 +1,58 @@
+/**
+ * Finds out which voters can send large frames to a member that the leader cannot synchronize (reach.ts). Small frames
+ * cannot show this. The voter that reports the member may be behind the same bad line, and would be a worse leader.
+ *
+ * A probe that is lost closes its link, so probes use only the links of the stranded member, never those between two
+ * working voters. Each of the three steps is a `reach` message, which a release without probes ignores:
+ *
+ * 1. The leader sends the member's id to the other voters, in `stranded`.
+ * 2. Each of them sends the member a probe, which has only padding.
+ * 3. For each probe, the member sends its leader the sender's id in `members`, and its own id in `stranded`.
+ */
+import type { MemberId } from './configuration.ts'
+import type { MessageOf } from './message.ts'
+import { isQuorum } from './quorum.ts'
+import type { Following, Leading } from './roles.ts'
+import type { Link, Zab } from './zab.ts'
+
+/** A probe is larger than a jumbo frame. */
+const probeBytes = 10_000
+
+/** How long the result of a round of probes stays valid, as a multiple of `syncLimitMs`. */
+const validFactor = 30
+
+/** Starts a round of probes, unless the member has had one recently. */
+export function requestProbes(zab: Zab, { learners, pathProbes }: Leading, id: MemberId): void {
+  const { syncLimitMs } = zab.options.timing
+  for (const [other, { at }] of pathProbes) if (zab.now - at > validFactor * syncLimitMs) pathProbes.delete(other)
+  // The member must reply before its link closes again.
+  const isFresh = zab.now - (learners.get(id)?.lastContact ?? Number.NEGATIVE_INFINITY) < syncLimitMs / 2
+  if (pathProbes.has(id) || !isFresh) return
+  pathProbes.set(id, { at: zab.now, senders: new Set() })
+  for (const voter of learners.keys())
+    if (voter !== id && zab.configurations.isVoter(voter))
+      zab.send(voter, { type: 'reach', members: [], stranded: [id] })
+}
+
+/** Handles the leader's request for a probe, or a voter's probe. */
+export function onProbeMessage(zab: Zab, { leader }: Following, from: Link, { stranded }: MessageOf<'reach'>): void {
+  if (from.peer.id === leader.id) {
+    const padding = Array.from({ length: Math.ceil(probeBytes / zab.id.length) }, () => zab.id)
+    for (const id of stranded) if (zab.links.has(id)) zab.send(id, { type: 'reach', members: padding, stranded: [] })
+  } else if (stranded.length === 0) zab.send(leader.id, { type: 'reach', members: [from.peer.id], stranded: [zab.id] })
+}
+
+/** Records that the member has received a probe from each of `senders`. */
+export function noteProbes({ pathProbes }: Leading, id: MemberId, senders: readonly MemberId[]): void {
+  for (const sender of senders) pathProbes.get(id)?.senders.add(sender)
+}
+
+/**
+ * Whether the member has received the successor's probe, and the voters whose probes are missing form no quorum. Such a
+ * quorum may be on the leader's side of a bad line, and the leadership must stay on that side.
+ */
+export function isBetterPlaced(zab: Zab, { pathProbes }: Leading, successor: MemberId, id: MemberId): boolean {
+  const senders = pathProbes.get(id)?.senders
+  if (senders?.has(successor) !== true) return false
+  return !isQuorum(zab.configurations.active, (voter) => voter !== id && !senders.has(voter))
+}
