@@ -42,12 +42,27 @@ describe('the search for a failed assertion in an error', () => {
     'errors that are kept by name': (password: Error) => ({ errors: { password } }),
     'any field of another error': (inner: Error) => ({ previous: Object.assign(new Error('failed'), { inner }) }),
     "the extensions of GraphQL's error": (originalError: Error) => ({ extensions: { originalError } }),
+    "the details of Joi's error": (error: Error) => ({ details: [{ context: { error } }] }),
+    "the symbol of Effect's error": (defect: Error) => ({ [Symbol('cause')]: { defect } }),
+    'a field that is not enumerable': (value: Error) => ({
+      cause: Object.defineProperty(new Error('failed'), 'originalError', { value }),
+    }),
+    'a copy from a worker thread': (error: Error) => ({ cause: structuredClone(error) }),
+    'a chain of causes beside many rows': (cause: Error) => ({
+      rows: Array.from({ length: 2000 }, () => ({})),
+      cause: new Error('1', { cause: new Error('2', { cause }) }),
+    }),
     'a list of results': (reason: Error) => ({ results: [{ status: 'fulfilled' }, { status: 'rejected', reason }] }),
   }))
     it(`finds an assertion in ${what}`, () => {
       const fields = fieldsWith(new assert.AssertionError({ message: 'no' }))
       assert.equal(hasAssertion(Object.assign(new Error('denied'), fields)), true)
     })
+
+  it('ends although a getter returns a new cause every time', () => {
+    const endless = (): object => Object.defineProperty({}, 'cause', { get: endless })
+    assert.equal(hasAssertion(endless()), false)
+  })
 
   for (const key of ['name', 'code', 'cause', 'errors']) {
     it(`leaves no unhandled rejection if the getter of ${key} returns a promise`, async () => {
