@@ -26,7 +26,7 @@ export function requestProbes(zab: Zab, { learners, pathProbes }: Leading, id: M
   const { syncLimitMs } = zab.options.timing
   for (const [other, { at }] of pathProbes) if (zab.now - at > validFactor * syncLimitMs) pathProbes.delete(other)
   // The member must reply before its link closes again.
-  const isFresh = zab.now - (learners.get(id)?.lastContact ?? Number.NEGATIVE_INFINITY) < syncLimitMs / 2
+  const isFresh = learners.has(id) && zab.now - (zab.links.get(id)?.lastMessageAt ?? 0) < syncLimitMs / 2
   if (pathProbes.has(id) || !isFresh) return
   pathProbes.set(id, { at: zab.now, senders: new Set() })
   for (const voter of learners.keys())

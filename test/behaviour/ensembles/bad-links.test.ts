@@ -35,6 +35,20 @@ for (const seed of [1, 2, 3])
       assert.deepEqual(stage.harmed(), [])
     })
 
+    it('lets that newcomer join although each link ends with the bytes of a close frame, as on WebSocket', async () => {
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      stage.paths.loses = involves('a', 'edge')
+      hideGaps(stage, 'edge')
+      const { member } = stage.machine('a')
+      assert.ok(member)
+      const step = member.step.bind(member)
+      member.step = (input) => {
+        if (input.type === 'linkDown') step({ type: 'receiving', from: input.id })
+        step(input)
+      }
+      assert.equal(await stage.until(stage.join('edge')), true)
+    })
+
     for (const voters of ['ab', 'abc', 'abcde'])
       it(`lets a newcomer join if the machine of the leader of ${voters} loses large frames`, async () => {
         await using stage = await startLinkStage({ seed, voters, dataBytes: 100_000 })
