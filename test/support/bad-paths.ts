@@ -2,9 +2,8 @@
 import type { FrameFate, VirtualConnection } from '../../lib/testing/virtual-connection.ts'
 import type { BrokenTransport } from '../../lib/testing/virtual-network.ts'
 
-const smallBytesMax = 1400
-
 export class BadPaths implements BrokenTransport {
+  smallBytesMax = 1400
   /** Whether this direction loses large frames. As in TCP, nothing overtakes such a frame, not even the close. */
   loses: (from: string, to: string) => boolean = () => false
   /** Whether a large frame in this direction resets its connection. */
@@ -18,7 +17,7 @@ export class BadPaths implements BrokenTransport {
     const [send, close] = [connection.send.bind(connection), connection.close.bind(connection)]
     let isStuck = false
     connection.send = (frame) => {
-      const isLarge = frame.length > smallBytesMax
+      const isLarge = frame.length > this.smallBytesMax
       isStuck ||= isLarge && this.loses(near, far)
       if (isLarge && this.resets(near, far)) connection.breakOff('reset')
       else if (!isStuck) send(frame)

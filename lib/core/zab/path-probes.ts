@@ -6,7 +6,7 @@
  * working voters. Each of the three steps is a `reach` message, which a release without probes ignores:
  *
  * 1. The leader sends the member's id to the other voters, in `stranded`.
- * 2. Each of them sends the member a probe, which has only padding.
+ * 2. Each of them sends the member a probe, which is padded to the size of a snapshot chunk.
  * 3. For each probe, the member sends its leader the sender's id in `members`, and its own id in `stranded`.
  */
 import type { MemberId } from './configuration.ts'
@@ -15,19 +15,18 @@ import { isQuorum } from './quorum.ts'
 import type { Following, Leading } from './roles.ts'
 import type { Link, Zab } from './zab.ts'
 
-/** A probe is larger than a jumbo frame. */
-const probeBytes = 10_000
+/** How long a round of probes stays valid, as a multiple of `syncLimitMs`. A voter may miss one, so it is repeated. */
+const validFactor = 5
 
-/** How long the result of a round of probes stays valid, as a multiple of `syncLimitMs`. */
-const validFactor = 30
+/** Forgets the entries of rounds that are no longer valid. */
+function prune({ now, options }: Zab, entries: Map<MemberId, { readonly at: number }>): void {
+  for (const [id, { at }] of entries) if (now - at > validFactor * options.timing.syncLimitMs) entries.delete(id)
+}
 
 /** Starts a round of probes, unless the member has had one recently. */
 export function requestProbes(zab: Zab, { learners, pathProbes }: Leading, id: MemberId): void {
-  const { syncLimitMs } = zab.options.timing
-  for (const [other, { at }] of pathProbes) if (zab.now - at > validFactor * syncLimitMs) pathProbes.delete(other)
-  // The member must reply before its link closes again.
-  const isFresh = learners.has(id) && zab.now - (zab.links.get(id)?.lastMessageAt ?? 0) < syncLimitMs / 2
-  if (pathProbes.has(id) || !isFresh) return
+  prune(zab, pathProbes)
+  if (pathProbes.has(id) || !learners.has(id)) return
   pathProbes.set(id, { at: zab.now, senders: new Set() })
   for (const voter of learners.keys())
     if (voter !== id && zab.configurations.isVoter(voter))
@@ -36,10 +35,25 @@ export function requestProbes(zab: Zab, { learners, pathProbes }: Leading, id: M
 
 /** Handles the leader's request for a probe, or a voter's probe. */
 export function onProbeMessage(zab: Zab, { leader }: Following, from: Link, { stranded }: MessageOf<'reach'>): void {
-  if (from.peer.id === leader.id) {
-    const padding = Array.from({ length: Math.ceil(probeBytes / zab.id.length) }, () => zab.id)
-    for (const id of stranded) if (zab.links.has(id)) zab.send(id, { type: 'reach', members: padding, stranded: [] })
-  } else if (stranded.length === 0) zab.send(leader.id, { type: 'reach', members: [from.peer.id], stranded: [zab.id] })
+  if (from.peer.id === leader.id) for (const id of stranded) sendProbe(zab, id)
+  else if (stranded.length === 0) zab.send(leader.id, { type: 'reach', members: [from.peer.id], stranded: [zab.id] })
+}
+
+function sendProbe(zab: Zab, id: MemberId): void {
+  const link = zab.links.get(id)
+  if (link === undefined) return
+  zab.sentProbes.set(id, { at: zab.now, strandedSince: link.strandedSince })
+  const padding = Array.from({ length: Math.ceil(zab.options.chunkBytesMax / zab.id.length) }, () => zab.id)
+  zab.send(id, { type: 'reach', members: padding, stranded: [] })
+}
+
+/**
+ * Returns since when a recently probed member has been stranded. A lost probe must not interrupt this voter's reports.
+ * Otherwise only the voters behind the bad line would report, and the rule for a link that is down would favour them.
+ */
+export function strandedSinceOfProbed(zab: Zab, id: MemberId): number | undefined {
+  prune(zab, zab.sentProbes)
+  return zab.sentProbes.get(id)?.strandedSince
 }
 
 /** Records that the member has received a probe from each of `senders`. */

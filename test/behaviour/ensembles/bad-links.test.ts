@@ -76,6 +76,47 @@ for (const seed of [1, 2, 3])
         assert.deepEqual(stage.harmed('a'), [])
       })
 
+    it('keeps the leader if that line carries jumbo frames, but no snapshot chunk', async () => {
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      const site = new Set(['edge', 'b'])
+      stage.paths.smallBytesMax = 16_384
+      stage.paths.loses = (from, to) => site.has(from) !== site.has(to)
+      hideGaps(stage, 'edge')
+      await stage.until(stage.join('edge'))
+      assert.deepEqual(stage.successors, [])
+    })
+
+    // Otherwise only the voter behind the bad line would report, and the rule for a link that is down would choose it.
+    it('lets a voter keep reporting the newcomer after its probe has closed their link', async () => {
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      const site = new Set(['edge', 'b'])
+      stage.paths.loses = (from, to) => site.has(from) !== site.has(to)
+      hideGaps(stage, 'edge')
+      const { member } = stage.machine('a')
+      assert.ok(member)
+      const step = member.step.bind(member)
+      const reports = { b: 0, c: 0, edge: 0 }
+      member.step = (input) => {
+        if (input.type === 'message' && input.message.type === 'reach')
+          reports[member.peer?.zab.links.get(input.from)?.peer.name as keyof typeof reports] += 1
+        step(input)
+      }
+      await stage.until(stage.join('edge'))
+      assert.ok(reports.edge > 0 && reports.c > 0.9 * reports.b, JSON.stringify(reports))
+    })
+
+    it('lets a newcomer join if a voter misses the first round of probes', async () => {
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      stage.paths.loses = involves('a', 'edge')
+      hideGaps(stage, 'edge')
+      stage.world.network.block('c', 'edge')
+      const joining = stage.join('edge')
+      await stage.advance(8000)
+      assert.deepEqual(stage.successors, [])
+      stage.world.network.unblock('c', 'edge')
+      assert.equal(await stage.until(joining), true)
+    })
+
     it('hands over to the far side of a bad line if most voters are there', async () => {
       await using stage = await startLinkStage({ seed, voters: 'abcde', dataBytes: 100_000 })
       const site = new Set(['edge', 'c', 'd', 'e'])
