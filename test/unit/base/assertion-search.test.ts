@@ -59,6 +59,11 @@ describe('the search for a failed assertion in an error', () => {
       assert.equal(hasAssertion(Object.assign(new Error('denied'), fields)), true)
     })
 
+  it('ignores an error whose name only begins like that of an assertion', () => {
+    const stack = 'AssertionErrorReporterUnavailable: no reporter'
+    assert.equal(hasAssertion(Object.assign(new Error('no reporter'), { stack })), false)
+  })
+
   it('ends although a getter returns a new cause every time', () => {
     const endless = (): object => Object.defineProperty({}, 'cause', { get: endless })
     assert.equal(hasAssertion(endless()), false)
