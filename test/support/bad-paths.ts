@@ -5,7 +5,7 @@ import type { BrokenTransport } from '../../lib/testing/virtual-network.ts'
 export class BadPaths implements BrokenTransport {
   smallBytesMax = 1400
   /** Whether this direction loses large frames. As in TCP, nothing overtakes such a frame, not even the close. */
-  loses: (from: string, to: string) => boolean = () => false
+  loses: (from: string, to: string, bytes: number) => boolean = () => false
   /** Whether a large frame in this direction resets its connection. */
   resets: (from: string, to: string) => boolean = () => false
 
@@ -18,7 +18,7 @@ export class BadPaths implements BrokenTransport {
     let isStuck = false
     connection.send = (frame) => {
       const isLarge = frame.length > this.smallBytesMax
-      isStuck ||= isLarge && this.loses(near, far)
+      isStuck ||= isLarge && this.loses(near, far, frame.length)
       if (isLarge && this.resets(near, far)) connection.breakOff('reset')
       else if (!isStuck) send(frame)
     }

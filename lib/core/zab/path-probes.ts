@@ -6,14 +6,20 @@
  * working voters. Each of the three steps is a `reach` message, which a release without probes ignores:
  *
  * 1. The leader sends the member's id to the other voters, in `stranded`.
- * 2. Each of them sends the member a probe, which is padded to the size of a snapshot chunk.
+ * 2. Each of them sends the member a probe, which has only padding.
  * 3. For each probe, the member sends its leader the sender's id in `members`, and its own id in `stranded`.
+ *
+ * A voter's first probe is small, because a lost probe is retransmitted and can fill a line that healthy members share.
+ * If it arrives, the leader repeats step 1 with the voter's id in `members`, for a probe as large as a snapshot chunk.
  */
 import type { MemberId } from './configuration.ts'
 import type { MessageOf } from './message.ts'
 import { isQuorum } from './quorum.ts'
 import type { Following, Leading } from './roles.ts'
 import type { Link, Zab } from './zab.ts'
+
+/** The first probe is larger than a packet at the usual MTU. */
+const smallProbeBytes = 2000
 
 /** How long a round of probes stays valid, as a multiple of `syncLimitMs`. A voter may miss one, so it is repeated. */
 const validFactor = 5
@@ -27,23 +33,25 @@ function prune({ now, options }: Zab, entries: Map<MemberId, { readonly at: numb
 export function requestProbes(zab: Zab, { learners, pathProbes }: Leading, id: MemberId): void {
   prune(zab, pathProbes)
   if (pathProbes.has(id) || !learners.has(id)) return
-  pathProbes.set(id, { at: zab.now, senders: new Set() })
+  pathProbes.set(id, { at: zab.now, arrived: new Map() })
   for (const voter of learners.keys())
     if (voter !== id && zab.configurations.isVoter(voter))
       zab.send(voter, { type: 'reach', members: [], stranded: [id] })
 }
 
 /** Handles the leader's request for a probe, or a voter's probe. */
-export function onProbeMessage(zab: Zab, { leader }: Following, from: Link, { stranded }: MessageOf<'reach'>): void {
-  if (from.peer.id === leader.id) for (const id of stranded) sendProbe(zab, id)
+export function onProbeMessage(zab: Zab, { leader }: Following, from: Link, message: MessageOf<'reach'>): void {
+  const { members, stranded } = message
+  const bytes = members.length === 0 ? smallProbeBytes : zab.options.chunkBytesMax
+  if (from.peer.id === leader.id) for (const id of stranded) sendProbe(zab, id, bytes)
   else if (stranded.length === 0) zab.send(leader.id, { type: 'reach', members: [from.peer.id], stranded: [zab.id] })
 }
 
-function sendProbe(zab: Zab, id: MemberId): void {
+function sendProbe(zab: Zab, id: MemberId, bytes: number): void {
   const link = zab.links.get(id)
   if (link === undefined) return
   zab.sentProbes.set(id, { at: zab.now, strandedSince: link.strandedSince })
-  const padding = Array.from({ length: Math.ceil(zab.options.chunkBytesMax / zab.id.length) }, () => zab.id)
+  const padding = Array.from({ length: Math.ceil(bytes / zab.id.length) }, () => zab.id)
   zab.send(id, { type: 'reach', members: padding, stranded: [] })
 }
 
@@ -56,17 +64,27 @@ export function strandedSinceOfProbed(zab: Zab, id: MemberId): number | undefine
   return zab.sentProbes.get(id)?.strandedSince
 }
 
-/** Records that the member has received a probe from each of `senders`. */
-export function noteProbes({ pathProbes }: Leading, id: MemberId, senders: readonly MemberId[]): void {
-  for (const sender of senders) pathProbes.get(id)?.senders.add(sender)
+/** Records that the member has received a probe from each of `senders`, and requests a large one after a small one. */
+export function noteProbes(
+  zab: Zab,
+  { learners, pathProbes }: Leading,
+  id: MemberId,
+  senders: readonly MemberId[],
+): void {
+  const arrived = pathProbes.get(id)?.arrived
+  if (arrived === undefined) return
+  for (const sender of senders) {
+    const isFirst = !arrived.has(sender)
+    arrived.set(sender, isFirst ? 'small' : 'large')
+    if (isFirst && learners.has(sender)) zab.send(sender, { type: 'reach', members: [sender], stranded: [id] })
+  }
 }
 
 /**
- * Whether the member has received the successor's probe, and the voters whose probes are missing form no quorum. Such a
+ * Whether the member has received the successor's probes, and the voters whose probes are missing form no quorum. Such a
  * quorum may be on the leader's side of a bad line, and the leadership must stay on that side.
  */
 export function isBetterPlaced(zab: Zab, { pathProbes }: Leading, successor: MemberId, id: MemberId): boolean {
-  const senders = pathProbes.get(id)?.senders
-  if (senders?.has(successor) !== true) return false
-  return !isQuorum(zab.configurations.active, (voter) => voter !== id && !senders.has(voter))
+  const isProven = (voter: MemberId): boolean => pathProbes.get(id)?.arrived.get(voter) === 'large'
+  return isProven(successor) && !isQuorum(zab.configurations.active, (voter) => voter !== id && !isProven(voter))
 }

@@ -4,8 +4,8 @@ import { startLinkStage } from './link-stage.ts'
 
 const involves =
   (...names: string[]) =>
-  (...ends: string[]): boolean =>
-    names.every((name) => ends.includes(name))
+  (from: string, to: string): boolean =>
+    names.every((name) => name === from || name === to)
 
 /**
  * Drops the followers' reports that would arrive while the leader has no link to this member. Such a report moves the
@@ -103,6 +103,18 @@ for (const seed of [1, 2, 3])
       }
       await stage.until(stage.join('edge'))
       assert.ok(reports.edge > 0 && reports.c > 0.9 * reports.b, JSON.stringify(reports))
+    })
+
+    it("sends only small probes to a newcomer whose own MTU is wrong, so that they do not fill its site's line", async () => {
+      await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
+      const sizes: number[] = []
+      stage.paths.loses = (from, to, bytes) => {
+        if (from !== 'a' && to === 'edge') sizes.push(bytes)
+        return to === 'edge'
+      }
+      hideGaps(stage, 'edge')
+      await stage.until(stage.join('edge'))
+      assert.ok(sizes.length > 0 && Math.max(...sizes) < 3000, String(sizes))
     })
 
     it('lets a newcomer join if a voter misses the first round of probes', async () => {
