@@ -43,13 +43,14 @@ export const releaseCommits: Readonly<Record<string, string>> = {
   '0.10.0': '2a6fed8582dcd99e38e6c8c0fe7ec9fe9257bc0e',
   '0.11.0': '94e270dd88b52402075aee50e0cfecbdbc388534',
   '0.12.0': '1cc9022b23a5088360e0658ac0895e29c46383cc',
+  '0.13.0': '5f3250a18dabaa1a0cfcc33ae0b8ea867b75c2d7',
 }
 
 /** The version of every release, oldest first. */
 export const releases: readonly string[] = Object.keys(releaseCommits)
 
 /** The release that a running ensemble upgrades from, member by member. */
-export const lastRelease = '0.12.0'
+export const lastRelease = '0.13.0'
 
 /** Lists `first` and all later releases. */
 export function releasesSince(first: string): readonly string[] {
