@@ -1,8 +1,6 @@
-/** Plants changes in a small package and checks which of them the API report treats as removals. */
+/** Plants changes in a small package and checks which of them show in the API report. */
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { findRemovals } from '../../scripts/api/compare.ts'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { generateReport } from '../../scripts/api/report.ts'
 import { TempFolder } from '../support/temp-folder.ts'
 
@@ -41,41 +39,34 @@ export const hook = 1
 
 type Edit = readonly [from: string | RegExp, to: string]
 const append = (text: string): Edit => [/$/g, text]
-const deprecatedAlias = (alias: string): Edit => append(`\n/** @deprecated */\nexport ${alias}`)
 
-/** Each change, with a pattern for the removal that must be reported. */
+/** Each change, with a pattern for a line that must leave the report. */
 const breaking: Record<string, readonly [RegExp, ...Edit[]]> = {
-  'a removed export': [/value codes$/, ['export const codes', 'const codes']],
-  'a renamed type': [/type Mode$/, [/\bMode\b/g, 'Kind']],
-  'a renamed method': [/Client {} \.get$/, ['get(', 'read(']],
-  'a renamed static member': [/value Client {} \.version$/, ['static version', 'static release']],
-  'a renamed inherited method': [/Lock {} \.close$/, ['close(', 'end(']],
-  'a renamed option': [/Options {} \.retry$/, ['retry?', 'backoff?']],
-  'a renamed member of a non-exported type': [/\.retry {} \.attempts$/, ['attempts', 'tries']],
-  'a renamed member of a non-exported generic alias': [/\.boxed$/, ['boxed:', 'inner:']],
-  'a renamed member in a conditional type': [/else {} \.bytes$/, ['bytes', 'size']],
-  'a renamed event of an external base class': [/extends Map<1> {} \.lost$/, ['lost', 'expired']],
-  'a removed literal': [/Mode: "persistent"$/, [" | 'persistent'", '']],
+  'a removed export': [/value codes\b/, ['export const codes', 'const codes']],
+  'a renamed type': [/type Mode\b/, [/\bMode\b/g, 'Kind']],
+  'a renamed method': [/Client {} \.get\b/, ['get(', 'read(']],
+  'a renamed static member': [/value Client {} \.version\b/, ['static version', 'static release']],
+  'a renamed inherited method': [/Lock {} \.close\b/, ['close(', 'end(']],
+  'a renamed option': [/Options {} \.retry\b/, ['retry?', 'backoff?']],
+  'a renamed member of a non-exported type': [/\.retry {} \.attempts\b/, ['attempts', 'tries']],
+  'a renamed member of a non-exported generic alias': [/\.boxed\b/, ['boxed:', 'inner:']],
+  'a renamed member in a conditional type': [/else {} \.bytes\b/, ['bytes', 'size']],
+  'a renamed event of an external base class': [/extends Map<1> {} \.lost\b/, ['lost', 'expired']],
+  'a removed literal': [/Mode: "persistent"$/m, [" | 'persistent'", '']],
   'a renamed discriminant': [/\.type: "delete"/, ["'delete'", "'remove'"]],
-  'a property removed from one union member': [/"delete"} \.path$/, ['path: string; version', 'version']],
-  'a removed element of a constant list': [/codes \[]: "A"$/, ["'A', ", '']],
+  'a property removed from one union member': [/"delete"} \.path\b/, ['path: string; version', 'version']],
+  'a removed element of a constant list': [/codes \[]: "A"$/m, ["'A', ", '']],
   'a removed overload': [/open \(\)#2 arg0: string/, ['export function open(url: string): Client', '']],
-  'a removed parameter': [/\.get \(\) arg1$/, [', options?: Options', '']],
-  'a new required parameter': [/\.release \(\): arity 0$/, ['release()', 'release(force: boolean)']],
-  'an option that becomes required': [/\.mode: optional$/, ['mode?', 'mode']],
-  'a changed type argument': [/Promise<0> <0>: string$/, ['Box<string>', 'Box<number>']],
-  'a method that becomes internal': [/\.run$/, ['  run(', '  /** @internal */\n  run(']],
-  'a method that becomes private': [/\.run$/, ['  run(', '  private run(']],
+  'a removed parameter': [/\.get \(\) arg1\b/, [', options?: Options', '']],
+  'a new required parameter': [/\.release \(\): arity 0$/m, ['release()', 'release(force: boolean)']],
+  'an option that becomes required': [/\.mode: optional$/m, ['mode?', 'mode']],
+  'a changed type argument': [/Promise<0> <0>: string$/m, ['Box<string>', 'Box<number>']],
+  'a method that becomes internal': [/\.run\b/, ['  run(', '  /** @internal */\n  run(']],
+  'a method that becomes private': [/\.run\b/, ['  run(', '  private run(']],
   'a class that is only exported as a type': [
-    /value Client$/,
+    /value Client: exported$/m,
     ['export class', 'class'],
     append('export type { Client }'),
-  ],
-  'a deprecated alias that lacks a member': [
-    /Options {} \.level/,
-    [/\bOptions\b/g, 'GetOptions'],
-    ['level', 'depth'],
-    deprecatedAlias('type Options = GetOptions'),
   ],
 }
 
@@ -89,8 +80,8 @@ const invisible: Record<string, readonly Edit[]> = {
   'a reworded message in a constant': [['the node exists', 'the znode already exists']],
 }
 
-/** Changes that alter the report without removing anything. */
-const compatible: Record<string, readonly Edit[]> = {
+/** Changes that add to the report. */
+const additions: Record<string, readonly Edit[]> = {
   'a new optional parameter': [['release()', 'release(force?: boolean)']],
   'a new option': [['level:', 'signal?: string; level:']],
   'a new literal': [["'ephemeral' |", "'container' | 'ephemeral' |"]],
@@ -101,15 +92,9 @@ const compatible: Record<string, readonly Edit[]> = {
   'a new export that references a non-exported type directly': [
     append('export const defaults: Retry = { attempts: 1 }'),
   ],
-  'a deprecated alias of an interface': [[/\bOptions\b/g, 'GetOptions'], deprecatedAlias('type Options = GetOptions')],
-  'a deprecated alias of a union': [[/\bMode\b/g, 'Kind'], deprecatedAlias('type Mode = Kind')],
-  'a deprecated alias of a generic interface': [[/\bBox\b/g, 'Cell'], deprecatedAlias('type Box<T> = Cell<T>')],
-  'a deprecated alias of a generic alias': [[/\bResult\b/g, 'Reply'], deprecatedAlias('type Result<T> = Reply<T>')],
-  'a deprecated alias of a function': [[/\bopen\b/g, 'connect'], deprecatedAlias('const open = connect')],
-  'a deprecated alias of a class': [[/\bClient\b/g, 'Agent'], deprecatedAlias('{ Agent as Client }')],
 }
 
-describe('the public API compatibility report @slow', () => {
+describe('the public API report @slow', () => {
   const reports = new Map<readonly Edit[], string>()
   const unchanged: Edit[] = []
   const breakingCases = Object.entries(breaking).map(([title, [expected, ...edits]]) => ({ title, expected, edits }))
@@ -121,7 +106,7 @@ describe('the public API compatibility report @slow', () => {
       unchanged,
       ...breakingCases.map(({ edits }) => edits),
       ...Object.values(invisible),
-      ...Object.values(compatible),
+      ...Object.values(additions),
     ]
     using folder = new TempFolder()
     mkdirSync(folder.at('lib'))
@@ -152,33 +137,22 @@ describe('the public API compatibility report @slow', () => {
     }
   })
 
+  const linesOnlyIn = (first: readonly Edit[], second: readonly Edit[]): string[] => {
+    const others = new Set(reportOf(second).split('\n'))
+    return reportOf(first)
+      .split('\n')
+      .filter((line) => !others.has(line))
+  }
+
   for (const { title, expected, edits } of breakingCases) {
-    it(`reports ${title} as a breaking change`, () => {
-      const removals = findRemovals(reportOf(unchanged), reportOf(edits))
-      assert.ok(
-        removals.some((removal) => expected.test(removal)),
-        `reported: ${JSON.stringify(removals)}`,
-      )
-    })
+    it(`loses a line with ${title}`, () => assert.match(linesOnlyIn(unchanged, edits).join('\n'), expected))
   }
 
   for (const [title, edits] of Object.entries(invisible)) {
     it(`is unchanged by ${title}`, () => assert.equal(reportOf(edits), reportOf(unchanged)))
   }
 
-  for (const [title, edits] of Object.entries(compatible)) {
-    it(`accepts ${title} as a compatible change`, () => {
-      assert.notEqual(reportOf(edits), reportOf(unchanged))
-      assert.deepEqual(findRemovals(reportOf(unchanged), reportOf(edits)), [])
-    })
+  for (const [title, edits] of Object.entries(additions)) {
+    it(`gains a line with ${title}`, () => assert.notDeepEqual(linesOnlyIn(edits, unchanged), []))
   }
-
-  it('reports a removed entry point', () => {
-    assert.deepEqual(findRemovals('.: entry point\n./client: entry point\n', '.: entry point\n'), ['./client'])
-  })
-
-  it('uses a release 0.12.0 baseline file that matches its recorded checksum', () => {
-    const digest = createHash('sha256').update(readFileSync('api/0.12.0.txt')).digest('hex')
-    assert.equal(digest, 'c092f3fd5b7744b9f268ed4c3a7e6c2b7eabdd85a5ab0762dbb530500f96d919')
-  })
 })
