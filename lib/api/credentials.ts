@@ -8,7 +8,7 @@ import { type CallResult, identitiesMax, type SessionCall } from '../ports/sessi
 export type AuthCall = Omit<Extract<SessionCall, { kind: 'auth' }>, 'id'>
 
 interface Entry extends Pick<AuthCall, 'scheme' | 'credentials'> {
-  /** See `proves` in the reply. ZooKeeper and members before release 0.8.0 leave it unknown. */
+  /** See `proves` in the reply. ZooKeeper leaves it unknown. */
   proves: readonly string[] | undefined
   /** What these credentials have proved in the latest replay. */
   replay: 'pending' | 'rejected' | readonly string[]

@@ -25,7 +25,7 @@ export async function writeDurably<T>(
   if (durability === undefined || durability === 'volatile')
     throw new CoordError(
       'COORD_UNIMPLEMENTED',
-      'durably needs a member of release 0.4.0 or later with the archive, storage or share option. In a test, use storage: memoryStorage() or createTestEnsemble({ durable: true })',
+      'durably needs a member with the archive, storage or share option. In a test, use storage: memoryStorage() or createTestEnsemble({ durable: true })',
     )
   // Fail before the write if the archive is known to be down. The member's reply has the reason.
   if (durability === 'failing' || durability === 'inactive') await session.awaitArchive('unlessFailing', { signal })

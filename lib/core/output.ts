@@ -42,7 +42,7 @@ export interface Status {
 export interface MemberInfo extends MemberRecord {
   readonly isVoter: boolean
   readonly isLinked: boolean
-  /** The member's package version. Undefined if there is no link to the member or it is older than 0.2.0. */
+  /** The member's package version. Undefined if there is no link to the member. */
   readonly version?: string | undefined
 }
 

@@ -7,7 +7,7 @@
 import { minOf } from '../base/arrays.ts'
 import { version } from '../base/version.ts'
 import type { Coord } from '../coord/coord.ts'
-import { oldestCompatibleLevel } from '../core/zab/features.ts'
+import { oldestCompatibleLevel } from '../core/features.ts'
 import {
   featureLevelIn,
   firstMessage,
@@ -66,7 +66,6 @@ export class HostServer {
   receive(channel: Channel, greeted: () => void = () => {}): void {
     routeByFirstMessage(channel, this.#options.coord.hosting.clock, firstMessage, (greeting, chosen, first) => {
       greeted()
-      // Library versions older than 0.2.0 do not announce a feature level.
       const peerLevel = featureLevelIn(first) ?? 0
       const levelMax = featureLevelIn(first, 'levelMax') ?? peerLevel
       if (greeting?.kind === 'look') this.#show(chosen, { level: peerLevel, levelMax })

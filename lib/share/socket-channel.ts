@@ -2,7 +2,7 @@
  * Channels over the sockets between the process that hosts a shared member and the other processes that use the member.
  */
 import type { Socket } from 'node:net'
-import { featureLevel } from '../core/zab/features.ts'
+import { featureLevel } from '../core/features.ts'
 import type { Channel } from '../remote/protocol/channel.ts'
 import { frameChannel } from '../remote/protocol/frame-channel.ts'
 import { StreamConnection } from '../remote/protocol/stream-connection.ts'

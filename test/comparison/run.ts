@@ -1,9 +1,9 @@
 /**
- * Runs applications on the working tree and on the two previous releases, and lists the outcomes that have changed.
- * It fails if an outcome differs from the first baseline, unless accepted.ts has a reason for it.
+ * Runs applications on the working tree and on the last release, and lists the outcomes that have changed.
+ * It fails if an outcome differs unless accepted.ts has a reason for it.
  *
  *     npm run compare                                  every scenario
- *     npm run compare -- --sample                      the scenarios of the gate, with the first baseline only
+ *     npm run compare -- --sample                      the scenarios of the gate
  *     npm run compare -- shutdowns --grep 'job obeys'  some families, and the scenarios whose name matches
  *     npm run compare -- --start 5000 --seeds 20       other interleavings, and 20 other generated applications
  *     npm run compare -- --build 0.8.0 --with 0.7.0    other builds: a release, or a folder that contains dist
@@ -12,7 +12,7 @@
  */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { installed, releases } from '../released/build.ts'
+import { installed, lastRelease, releases } from '../released/build.ts'
 import { commandLineOf } from '../support/command-line.ts'
 import { accepted } from './accepted.ts'
 import { BuildRunner } from './build-runner.ts'
@@ -21,7 +21,7 @@ import type { Family } from './scenario.ts'
 
 const { values, positionals } = commandLineOf(import.meta.filename, {
   build: { type: 'string', default: '.' },
-  with: { type: 'string', multiple: true, default: releases.slice(-2).reverse() },
+  with: { type: 'string', default: lastRelease },
   grep: { type: 'string', default: '' },
   start: { type: 'string', default: '1' },
   seeds: { type: 'string', default: '140' },
@@ -44,9 +44,8 @@ async function compare(family: string, baseline: string): Promise<void> {
   const { scenarios } = (await import(`./families/${family}.ts`)) as { scenarios: Family }
   using candidate = new BuildRunner(folderOf(values.build), family, seeds)
   using earlier = new BuildRunner(folderOf(baseline), family, seeds)
-  const isBinding = baseline === values.with[0]
   // The list describes the next release, so it excuses no earlier one.
-  const mayAccept = isBinding && !releases.includes(values.build)
+  const mayAccept = !releases.includes(values.build)
   // With the same seeds, comparing a build with itself would prove nothing.
   const shift = baseline === values.build ? 100 : 0
   for (const { name, isSample } of scenarios(seeds)) {
@@ -65,14 +64,13 @@ async function compare(family: string, baseline: string): Promise<void> {
     // A scenario that throws on both builds compares nothing.
     const ending = after.results?.['scenario']
     if (ending !== 'ok' && lines.length === 0) lines.push(`${title} | threw: ${ending}`)
-    for (const line of lines) console.log(`${isBinding ? 'FAIL' : 'note'} against ${baseline}: ${line}`)
+    for (const line of lines) console.log(`FAIL against ${baseline}: ${line}`)
     ran.add(title)
-    if (isBinding && lines.length > 0) failed.add(title)
+    if (lines.length > 0) failed.add(title)
   }
 }
 
-for (const baseline of values.sample ? values.with.slice(0, 1) : values.with)
-  for (const family of positionals.length > 0 ? positionals : families) await compare(family, baseline)
+for (const family of positionals.length > 0 ? positionals : families) await compare(family, values.with)
 
 if (ran.size === 0) throw new Error('no scenario matches the options')
 for (const [{ reason }, count] of acceptedCounts) if (count > 0) console.log(`accepted ${count} times: ${reason}`)

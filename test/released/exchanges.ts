@@ -366,7 +366,7 @@ const exchanges: Readonly<Record<string, Exchange>> = {
     const [ours, theirs] = [one.keyValue('codes'), other.keyValue('codes')]
     await ours.set('ann', 1234, { ttlMs: 3_600_000 })
     assert.equal(await theirs.set('ann', 0, { ifAbsent: true }), false)
-    assert.equal(await theirs.delete('ann', { ifValue: 1234 }), 1234)
+    assert.equal(await theirs.delete('ann', { ifEquals: 1234 }), 1234)
     assert.equal(await ours.get('ann'), undefined)
     await ours.add('visits')
     assert.equal((await theirs.add('visits')).value, 2)

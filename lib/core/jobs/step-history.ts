@@ -16,11 +16,12 @@
  * read, and is rejected if the history has grown since. Every run therefore sees the entries in the same order, and a
  * job cannot miss an event while it is being suspended.
  */
+
+import { hasLevel5Worker } from '../old-rules/jobs-level-5.ts'
 import type { JobCommandOutcome } from '../tree/decisions.ts'
 import { pathLengthMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
-import { hasLevel5Worker } from './level-5.ts'
 import type { QueueNodes } from './queue-nodes.ts'
 import { recordIn, runIn, toBytes, withValueOf } from './records.ts'
 import { indefiniteMs, type RunRecord } from './run-record.ts'

@@ -14,7 +14,7 @@ import { carriedSerial, endOf, type PermitList, periodOf, serialOf } from './per
  */
 const periodsMax = 8
 
-/** Whether a list was carried over from a shorter period at feature level 5 (level-5.ts). */
+/** Whether a list was carried over from a shorter period at feature level 5 (old-rules/limits-level-5.ts). */
 export const isCarried = (list: PermitList): boolean => serialOf(list) === carriedSerial
 
 export const ownList = (lists: readonly PermitList[], perMs: number): PermitList | undefined =>

@@ -3,6 +3,10 @@
  * release 0.2.0 exactly, or replicas running different releases would diverge.
  */
 
+import { featureLevel } from '../features.ts'
+import { featureLevels } from '../old-rules/levels.ts'
+import { type LegacyUses, legacyUses } from '../old-rules/limit-nodes.ts'
+import { carriedList, withCarriedList } from '../old-rules/limits-level-5.ts'
 import { isPermitted } from '../tree/acl.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import type { EvaluationContext } from '../tree/evaluate.ts'
@@ -10,11 +14,8 @@ import { failure } from '../tree/failure.ts'
 import type { ErrorResult } from '../tree/operation.ts'
 import { isNodeName } from '../tree/path.ts'
 import { isShared } from '../tree/shared-acl.ts'
-import { featureLevel, featureLevels } from '../zab/features.ts'
 import { fullUntil, isCarried, ownList, withOwnList } from './key-periods.ts'
 import type { KeyTable } from './key-table.ts'
-import { type LegacyUses, legacyUses } from './legacy-limits.ts'
-import { carriedList, withCarriedList } from './level-5.ts'
 import {
   bounded,
   countingAt,

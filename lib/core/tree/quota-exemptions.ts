@@ -4,7 +4,8 @@
  * item. Exemptions are derived from the tree rather than from a flag in the request, so a client cannot abuse them to
  * store data beyond its quota.
  */
-import { featureLevel, featureLevels } from '../zab/features.ts'
+import { featureLevel } from '../features.ts'
+import { featureLevels } from '../old-rules/levels.ts'
 import type { DataTree } from './data-tree.ts'
 import type { CreateOperation, EntryStamp } from './operation.ts'
 import { joinPath, nameOf, parentOf } from './path.ts'

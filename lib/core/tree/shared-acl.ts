@@ -4,7 +4,8 @@
  * A shared ancestor has the ACL of the recipe that created it, then a marker, then entries that only permit creating.
  * The marker grants nothing. It keeps these rules away from ACLs that an application has written itself.
  */
-import { featureLevel, featureLevels } from '../zab/features.ts'
+import { featureLevel } from '../features.ts'
+import { featureLevels } from '../old-rules/levels.ts'
 import { type Acl, type AclEntry, aclLimits, type Identity, isPermitted, noIdentities, openAcl } from './acl.ts'
 import type { CreateMode, EntryStamp } from './operation.ts'
 import type { Znode } from './znode.ts'

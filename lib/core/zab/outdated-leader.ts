@@ -5,7 +5,7 @@
  */
 
 import { epochOf, type Zxid, zxidBefore, zxidZero } from '../../base/zxid.ts'
-import { featureLevels } from './features.ts'
+import { featureLevels } from '../old-rules/levels.ts'
 import type { MessageOf } from './message.ts'
 import { reachedByQuorum } from './quorum.ts'
 import { becomeLooking } from './role-changes.ts'

@@ -1,24 +1,25 @@
 /**
  * The worker-side client of the job dispatcher. The client enables the queue's dispatcher in the state machine
- * (core/jobs/dispatcher.ts). If the ensemble does not support the dispatcher, the workers instead elect a fallback
- * master to assign jobs.
+ * (core/jobs/dispatcher.ts). On ZooKeeper, the workers instead elect a master to assign jobs.
  */
 
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { canDecide, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
 import { hasCode } from '../../base/errors.ts'
 import { abortNow } from '../../system/aborts.ts'
 import { ensureParent } from '../common/parents.ts'
 import { retryThroughOutages } from '../common/retries.ts'
 import { backOff } from '../common/waiting.ts'
 import type { RunningLimits } from '../workers/assignment.ts'
+import type { Master } from '../workers/master.ts'
 import type { Assigner } from '../workers/worker.ts'
-import { JobsMaster } from './fallback-master.ts'
 import type { JobsPaths } from './jobs-tree.ts'
+import { createJobsMaster } from './zookeeper/master.ts'
 
 export class JobDispatcherClient implements Assigner {
   readonly #context: RecipeContext
   readonly #root: string
-  readonly #master: JobsMaster
+  readonly #createMaster: () => Master
+  #master: Master | undefined
   readonly #closing = new AbortController()
   #guarded: ReturnType<RecipeSession['guard']>
   #arranging: Promise<void> = Promise.resolve()
@@ -26,11 +27,11 @@ export class JobDispatcherClient implements Assigner {
   constructor(context: RecipeContext, paths: JobsPaths, limits: RunningLimits) {
     this.#context = context
     this.#root = paths.root
-    this.#master = new JobsMaster(context, paths, limits)
+    this.#createMaster = () => createJobsMaster(context, paths, limits)
   }
 
   get isMaster(): boolean {
-    return this.#master.isMaster
+    return this.#master?.isMaster === true
   }
 
   /**
@@ -51,10 +52,12 @@ export class JobDispatcherClient implements Assigner {
    * session may belong to a different ensemble, or the queue may have been deleted.
    */
   onRegistered(session: RecipeSession): void {
-    this.#arranging = this.#arranging.then(async () => {
-      if (!(await this.#master.runUntilDispatcher(session, this.#closing.signal))) return
-      await this.#enableDispatcher(session)
-    })
+    if (this.#closing.signal.aborted) return
+    if (canDecide(session)) this.#arranging = this.#arranging.then(() => this.#enableDispatcher(session))
+    else if (this.#master === undefined) {
+      this.#master = this.#createMaster()
+      this.#master.onRegistered()
+    }
   }
 
   async close(): Promise<void> {
@@ -62,7 +65,7 @@ export class JobDispatcherClient implements Assigner {
     // blocked until a quorum is available.
     abortNow(this.#closing)
     this.#guarded?.release()
-    await this.#master.close()
+    await this.#master?.close()
   }
 
   /**

@@ -24,8 +24,8 @@ export const sweepIntervalMs = 1000
  * The number of credits that the outcome stream earns when it delivers a job outcome to a waiting caller. It
  * approximates the cost of the watch and reads that the caller avoids.
  *
- * Credits limit wasted traffic. The stream also carries other processes' job outcomes if it is unfiltered, or if the
- * server runs release 0.2.0, which ignores the filter. Each event that no caller is waiting for costs one credit, plus
+ * Credits limit wasted traffic. The stream also carries other processes' job outcomes if it is unfiltered.
+ * Each event that no caller is waiting for costs one credit, plus
  * one credit per KiB of data. The stream closes when its credits run out, so a process's traffic stays proportional to
  * the number of its own jobs.
  */

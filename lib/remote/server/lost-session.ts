@@ -42,8 +42,8 @@ export function notifySessionLost(
     isPing: false,
   } satisfies ItemFrame)
   return (message) => {
-    // Only an explicit acknowledgement proves that the client has dropped its locks. Version 0.1 clients just close the
-    // channel, which is indistinguishable from a network failure.
+    // Only an explicit acknowledgement proves that the client has dropped its locks. A closed channel is
+    // indistinguishable from a network failure.
     if (isCallFrame(message) && message.received >= 1) onAcknowledged()
   }
 }

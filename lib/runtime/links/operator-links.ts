@@ -6,8 +6,8 @@
 
 import { CoordError } from '../../base/errors.ts'
 import { printable } from '../../base/foreign-text.ts'
+import { featureLevel } from '../../core/features.ts'
 import { memberIdFrom } from '../../core/zab/configuration.ts'
-import { featureLevel } from '../../core/zab/features.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Entropy } from '../../ports/entropy.ts'
 import type { Connection, ConnectionHandlers } from '../../ports/transport.ts'

@@ -1,10 +1,11 @@
 /** Applies a stored log to a state outside a running member. */
+
+import { featureLevel } from '../../core/features.ts'
 import type { ReplicatedState } from '../../core/state/apply.ts'
 import { TreeMachine } from '../../core/state/tree-machine.ts'
 import { type Batch, batchChangesMax, lastOf } from '../../core/zab/batch.ts'
 import { configurationText } from '../../core/zab/configuration.ts'
 import type { ConfigurationHistory } from '../../core/zab/configuration-history.ts'
-import { featureLevel } from '../../core/zab/features.ts'
 
 export function requireKnownLevel({ latest }: ConfigurationHistory): void {
   const level = latest?.configuration.features ?? 0

@@ -396,7 +396,7 @@ const rows: Readonly<Record<string, Row>> = {
     },
     observe: async ({ admin }) =>
       (await admin.workers('/shards').status()).tasks.filter(({ state }) => state === 'running').length,
-    cleanUp: ({ admin }) => new Operator(admin).changeWork('/shards', 'retryTask', {}),
+    cleanUp: ({ admin }) => new Operator(admin).workAction('/shards', 'retryTask', {}),
     expected: '6 3 0 0 0 6',
   },
   'a list of partitions outlives its process': {

@@ -1,6 +1,7 @@
 /** What holds the feature level back. `deployments/rollback.test.ts` runs the previous release itself. */
 import assert from 'node:assert/strict'
-import { featureLevel, featureLevels } from '../../../lib/core/zab/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
+import { featureLevels } from '../../../lib/core/old-rules/levels.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { Deployment } from '../../support/deployment.ts'
 import { Replicas } from '../../support/replicas.ts'

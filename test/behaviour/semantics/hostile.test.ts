@@ -31,7 +31,7 @@ describe('an operation without the required ACL permission', () => {
   for (const [name, call] of calls) {
     test(`fails with NO_AUTH: ${name}`, async ({ coord }) => {
       await coord.create('/n', 'old', { acl: [everybody(''), { ...bob, permissions: 'cdrwa' }] })
-      assert.ok((await rejectsWith('COORD_NO_AUTH', call(coord))).retryable)
+      assert.ok((await rejectsWith('COORD_NO_AUTH', call(coord))).notApplied)
     })
   }
 })

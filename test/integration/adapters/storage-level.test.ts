@@ -116,7 +116,7 @@ describe('levelStorage', () => {
         db.fault = fault
         await assert.rejects(storage.commit({ append: [record(2)] }), {
           code: 'COORD_STORE_FAILED',
-          retryable: false,
+          notApplied: false,
           message: /FaultyLevel failed: no space left/,
         })
         db.fault = undefined

@@ -1,6 +1,6 @@
 /** Rolling out a build with a higher feature level alongside the current build. */
 import assert from 'node:assert/strict'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import { Bundle, built } from '../../support/bundle.ts'
 import { type App, AppFleet } from '../processes/fleet.ts'
 import { until } from '../sockets/fixture.ts'
@@ -16,7 +16,7 @@ describe('feature level rollout', () => {
 
   before(async () => {
     const edit = {
-      file: 'lib/core/zab/features.ts',
+      file: 'lib/core/features.ts',
       find: `const featureLevel = ${featureLevel}`,
       replace: `const featureLevel = ${featureLevel + 1}`,
     }

@@ -53,7 +53,7 @@ describe("joinEnsemble with waitFor: 'start'", () => {
 })
 
 describe('calls without a quorum', () => {
-  test('fail with a retryable COORD_NO_QUORUM after requestTimeoutMs, for both reads and writes', async (world) => {
+  test('fail with COORD_NO_QUORUM after requestTimeoutMs, for both reads and writes', async (world) => {
     const coord = await world.join(await lonely({ requestTimeoutMs: 200 }))
     const started = performance.now()
     const errors = await Promise.all([
@@ -62,7 +62,7 @@ describe('calls without a quorum', () => {
       rejectsWith('COORD_NO_QUORUM', coord.sync()),
     ])
     assert.ok(performance.now() - started >= 190)
-    assert.ok(errors.every(({ retryable }) => retryable))
+    assert.ok(errors.every(({ notApplied }) => notApplied))
   })
 
   test('can be aborted by their signal', async (world) => {
@@ -91,8 +91,8 @@ describe('a partitioned leader', () => {
     await until('it notices', () => leader.state === 'suspended')
     const unsent = leader.create('/unsent')
     const notSent = rejectsWith('COORD_NO_QUORUM', unsent)
-    assert.equal((await lost).retryable, false)
-    assert.equal((await notSent).retryable, true)
+    assert.equal((await lost).notApplied, false)
+    assert.equal((await notSent).notApplied, true)
     gate.heal()
     await until('it is back', () => leader.state === 'connected')
     assert.equal(await leader.exists('/unsent'), undefined)

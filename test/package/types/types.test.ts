@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { listEntryPoints } from '../../../scripts/entry-points.ts'
 import { installPacked } from '../../support/install.ts'
@@ -52,7 +52,6 @@ function importEveryEntry(project: string): void {
 }
 
 describe('the public types', () => {
-  const releases = readdirSync('test/released').filter((name) => existsSync(join('test/released', name, 'programs')))
   let installed = ''
 
   before(() => {
@@ -65,9 +64,6 @@ describe('the public types', () => {
       importEveryEntry(project)
       writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
     }
-    // Programs written against released versions must still compile.
-    for (const release of releases)
-      cpSync(join('test/released', release, 'programs'), join(installed, 'programs', release), { recursive: true })
   })
   after(() => rmSync(installed, { recursive: true, force: true }))
 

@@ -1,6 +1,6 @@
 /** One fuzzer per protocol. Each sends a valid message sequence in which some messages are mutated. */
 import type { Coord } from '../../../lib/coord/coord.ts'
-import { oldestCompatibleLevel } from '../../../lib/core/zab/features.ts'
+import { oldestCompatibleLevel } from '../../../lib/core/features.ts'
 import { OperatorServer } from '../../../lib/operator/server.ts'
 import type { Connection, ConnectionHandlers } from '../../../lib/ports/transport.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import type { MemberView } from '../../../lib/member-proxy/member-view.ts'
 import { valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import { HostServer } from '../../../lib/share/host-server.ts'

@@ -1,6 +1,6 @@
 /** A rolling deployment with three voters and thirty in-memory observers, which restart in waves. */
 import assert from 'node:assert/strict'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import { firstSeed } from '../../support/seeds.ts'
 import type { LifetimesMember } from '../core/lifetimes/lifetimes-member.ts'
 import { isServing } from '../core/lifetimes/run-lifetimes.ts'

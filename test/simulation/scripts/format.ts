@@ -1,11 +1,11 @@
 /** Formats values for traces, compactly and deterministically. */
 
 import { formatZxid, type Zxid } from '../../../lib/base/zxid.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import type { Output, Status } from '../../../lib/core/output.ts'
 import type { TreeRequest } from '../../../lib/core/tree/operation.ts'
 import type { Batch, LogRequest, RequestChunk } from '../../../lib/core/zab/batch.ts'
 import type { MemberId } from '../../../lib/core/zab/configuration.ts'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
 import type { MembershipRequest } from '../../../lib/core/zab/membership/membership-request.ts'
 import type { Message, ReplicaReport } from '../../../lib/core/zab/message.ts'
 import type { PersistChange } from '../../../lib/core/zab/output.ts'

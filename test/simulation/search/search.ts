@@ -4,9 +4,9 @@
  */
 import { createHash } from 'node:crypto'
 import { zxidZero } from '../../../lib/base/zxid.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import { lastOf } from '../../../lib/core/zab/batch.ts'
 import type { MemberRecord } from '../../../lib/core/zab/configuration.ts'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
 import type { MembershipState } from '../../../lib/core/zab/membership-state.ts'
 import type { ZabOptions } from '../../../lib/core/zab/options.ts'
 import { DiskImage } from '../core/disk.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { zxidZero } from '../../../lib/base/zxid.ts'
-import { featureLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import type { SessionItem, SessionState } from '../../../lib/ports/session-link.ts'
 import { Jobs } from '../../../lib/recipes/jobs/jobs.ts'
 import { RateLimit } from '../../../lib/recipes/rate-limits/rate-limit.ts'

@@ -24,14 +24,10 @@ describe('a CoordError', () => {
 })
 
 describe('CoordError.notApplied', () => {
-  it('is false only if the outcome is unknown, and equals the deprecated `retryable` property', () => {
+  it('is false only if the outcome is unknown', () => {
     const flags = (['COORD_NODE_EXISTS', 'COORD_NO_QUORUM', 'COORD_CONNECTION_LOSS'] as const)
       .map((code) => new CoordError(code))
-      .map(({ notApplied, retryable }) => [notApplied, retryable])
-    assert.deepEqual(flags, [
-      [true, true],
-      [true, true],
-      [false, false],
-    ])
+      .map(({ notApplied }) => notApplied)
+    assert.deepEqual(flags, [true, true, false])
   })
 })

@@ -25,9 +25,9 @@ describe('the audit log of operator actions @slow', () => {
 
     const steps = [
       () => operator.free('/locks/ledger', { reason: 'the import hangs' }),
-      () => operator.changeJobs('mails', 'pause', { reason: 'spam' }),
-      () => operator.changeJobs('mails', 'cancel', { id: job.id }),
-      () => operator.changeWork('/pictures', 'drainWorker', { id: worker.id, reason: 'its disk is full' }),
+      () => operator.jobAction('mails', 'pause', { reason: 'spam' }),
+      () => operator.jobAction('mails', 'cancel', { id: job.id }),
+      () => operator.workAction('/pictures', 'drainWorker', { id: worker.id, reason: 'its disk is full' }),
       () => operator.setData('/locks/ledger', undefined, undefined, 'by mistake'),
       () => operator.reconfigure({ voters: 3 }, 'the others move'),
       () => operator.transferLeadership(undefined, 'a new disk'),

@@ -42,7 +42,7 @@ describe('audited operator changes', () => {
     assert.equal(await after(() => operator.setData('/db/host', utf8.encode('second'))), 'second')
     assert.equal(await after(() => operator.revert('/db/host')), 'first')
     assert.equal(await after(() => operator.delete('/db/host')), undefined)
-    assert.equal(await after(() => operator.changeWork('/db', 'rollBack', { id: '1' })), 'first')
+    assert.equal(await after(() => operator.workAction('/db', 'rollBack', { id: '1' })), 'first')
   })
 
   it('are listed newest first, and the latest change can be reverted', async () => {

@@ -201,7 +201,7 @@ describe('the operator API for jobs @slow', () => {
     for (let next = part; next.after !== undefined; changed += next.changed)
       next = await wait(operator.retryJobs('mails', { error: 'odd', after: next.after }))
     assert.equal(part.changed + changed, 120)
-    assert.equal(await wait(operator.changeJobs('mails', 'retry')), 120)
+    assert.equal((await wait(operator.jobAction('mails', 'retry'))).changed, 120)
     assert.deepEqual(await counts(), [240, 0])
     // The count includes writes for the session, the audit records and the log clock.
     assert.ok(BigInt(operator.overview().lastZxid) - before < 60n)

@@ -174,7 +174,7 @@ describe('the operator API for queues, schedules and tasks', () => {
     await ensemble.advance(61_000)
     assert.equal(fired.length, 1)
     const act = async (action: WorkAction, reason?: string) =>
-      assert.equal(await ensemble.until(operator.changeWork('/schedule/report', action, { reason })), 1)
+      assert.equal((await ensemble.until(operator.workAction('/schedule/report', action, { reason }))).changed, 1)
     await act('pauseSchedule', 'the printer is broken')
     await ensemble.advance(180_000)
     assert.equal(fired.length, 1)
@@ -196,17 +196,17 @@ describe('the operator API for queues, schedules and tasks', () => {
     mails.schedule('daily', { everyMs: 60_000 }, 'ann')
     await ensemble.advance(1000)
     const path = '/jobs/mails/schedules/daily'
-    await ensemble.until(operator.changeWork(path, 'pauseSchedule'))
+    await ensemble.until(operator.workAction(path, 'pauseSchedule'))
     await ensemble.advance(120_000)
     assert.equal((await ensemble.until(mails.counts())).waiting, 0)
-    await ensemble.until(operator.changeWork(path, 'runSchedule'))
+    await ensemble.until(operator.workAction(path, 'runSchedule'))
     await ensemble.advance(11_000)
     assert.equal((await ensemble.until(mails.counts())).waiting, 1)
   })
 
   it('supports remove, retry, cancel, drain and rollback actions @slow', async () => {
     const change = (path: string, action: WorkAction, id?: string): Promise<number> =>
-      ensemble.until(operator.changeWork(path, action, { id }))
+      ensemble.until(operator.workAction(path, action, { id })).then(({ changed }) => changed)
     const mails = b.queue('/mails')
     const id = await ensemble.until(mails.put('ann'))
     assert.equal(await change('/mails', 'removeItem', id), 1)

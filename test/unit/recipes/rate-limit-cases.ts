@@ -1,7 +1,7 @@
 /** Test cases shared by the rate limit and its znode-based fallback. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
-import type { FallbackRateLimit } from '../../../lib/recipes/rate-limits/fallback.ts'
+import type { ZooKeeperRateLimit } from '../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../support/coords.ts'
 
@@ -11,7 +11,7 @@ type LimitOf = (
   coord: Pick<Coord<unknown>, 'recipeContext' | 'rateLimit'>,
   name: string,
   options: typeof login,
-) => Pick<FallbackRateLimit, 'take' | 'tryTake' | 'giveBack' | 'reset' | 'status'>
+) => Pick<ZooKeeperRateLimit, 'take' | 'tryTake' | 'giveBack' | 'reset' | 'status'>
 
 /** Returns the highest number of permits used in any window of `perMs`. */
 export function mostIn(times: readonly number[], perMs: number): number {

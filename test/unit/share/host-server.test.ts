@@ -1,6 +1,6 @@
 /** Tests the host of a shared member with clients that send raw protocol messages. */
 import assert from 'node:assert/strict'
-import { featureLevel, oldestCompatibleLevel } from '../../../lib/core/zab/features.ts'
+import { featureLevel, oldestCompatibleLevel } from '../../../lib/core/features.ts'
 import type { MemberView } from '../../../lib/member-proxy/member-view.ts'
 import type { StopVerdict } from '../../../lib/operator/shapes.ts'
 import type { Channel } from '../../../lib/remote/protocol/channel.ts'

@@ -22,10 +22,10 @@
 
 import { assert } from '../../../base/errors.ts'
 import { epochAt, epochMax, epochOf, epochOriginMs, zxidZero } from '../../../base/zxid.ts'
+import { initialFeatureLevel } from '../../features.ts'
 import { areSameFounders, defaultSeats, type MemberId, type MemberRecord } from '../configuration.ts'
 import { ConfigurationHistory } from '../configuration-history.ts'
 import { isElectable } from '../election.ts'
-import { initialFeatureLevel } from '../features.ts'
 import { type Epochs, foundedConfigurations, type MembershipState } from '../membership-state.ts'
 import type { MessageOf, Preparation } from '../message.ts'
 import type { PersistPurpose } from '../output.ts'

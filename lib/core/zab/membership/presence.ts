@@ -5,8 +5,8 @@
  */
 
 import { zxidZero } from '../../../base/zxid.ts'
+import { offeredFeatureLevel } from '../../features.ts'
 import { ConfigurationHistory } from '../configuration-history.ts'
-import { offeredFeatureLevel } from '../features.ts'
 import type { MembershipState } from '../membership-state.ts'
 import type { MessageOf, PresenceState } from '../message.ts'
 import { becomeLooking, becomeOutside } from '../role-changes.ts'

@@ -58,7 +58,7 @@ describe('the health probe handler', () => {
     assert.deepEqual(await probe(a, 'canStop'), { status: 200, text: 'may stop\n' })
     ensemble.crash(b)
     await ensemble.advance(1000)
-    assert.equal((await probe(a, 'mayStop')).status, 503)
+    assert.equal((await probe(a, 'canStop')).status, 503)
   })
 
   test('delays the response to a canStop?wait request until the member can stop without breaking quorum', async (ensemble, [
@@ -67,8 +67,8 @@ describe('the health probe handler', () => {
   ]) => {
     ensemble.crash(b)
     await ensemble.advance(1000)
-    const waiting = probe(a, 'mayStop', '/may-stop?wait=30')
-    assert.equal((await probe(a, 'mayStop', '/may-stop?wait=0.1')).status, 503)
+    const waiting = probe(a, 'canStop', '/can-stop?wait=30')
+    assert.equal((await probe(a, 'canStop', '/can-stop?wait=0.1')).status, 503)
     await ensemble.until(ensemble.restart(b))
     await ensemble.advance(3000)
     assert.equal((await waiting).status, 200)
@@ -81,13 +81,13 @@ describe('the health probe handler', () => {
       asked += 1
       return Promise.resolve(false)
     }
-    const { mayStop } = health({
+    const handlers = health({
       state: 'connected',
       member,
       explain: () => ({ serving: true, noLeader: undefined }),
       canStop,
     })
-    const server = createServer(mayStop)
+    const server = createServer(handlers.canStop)
     const port = await listenOn(server)
     const socket = connect(port, '127.0.0.1')
     socket.write('GET /?wait=3600 HTTP/1.1\r\nHost: a\r\n\r\n')
@@ -101,11 +101,11 @@ describe('the health probe handler', () => {
 
   it('ignores the ?wait query parameter in a single-member ensemble, and responds with 400 if its value is invalid', async () => {
     await using coord = await joinEnsemble()
-    assert.equal((await probe(coord, 'mayStop', '/may-stop?wait=30')).status, 503)
+    assert.equal((await probe(coord, 'canStop', '/can-stop?wait=30')).status, 503)
     for (const wait of ['', 'soon', '-1', '1e9'])
-      assert.equal((await probe(coord, 'mayStop', `/may-stop?wait=${wait}`)).status, 400, wait)
+      assert.equal((await probe(coord, 'canStop', `/can-stop?wait=${wait}`)).status, 400, wait)
     await coord.close()
-    assert.equal((await probe(coord, 'mayStop')).status, 200)
+    assert.equal((await probe(coord, 'canStop')).status, 200)
   })
 
   it('accepts a Fastify reply object in place of a Node.js response', async () => {

@@ -149,7 +149,7 @@ describe('connectZooKeeper against the gateway', () => {
     assert.equal(clock.now(), end)
   })
 
-  it('rejects calls with a retryable COORD_NO_QUORUM error when no server is reachable', async () => {
+  it('rejects calls with COORD_NO_QUORUM error when no server is reachable', async () => {
     const coord = await joinEnsemble()
     const gateway = await serveZooKeeper(coord, { port: 0 })
     const client = await connectZooKeeper(`127.0.0.1:${gateway.port}`, { requestTimeoutMs: 200 })
@@ -158,7 +158,7 @@ describe('connectZooKeeper against the gateway', () => {
     await assert.rejects(client.create('/x'), (error: Error & { code?: string }) =>
       ['COORD_NO_QUORUM', 'COORD_CONNECTION_LOSS'].includes(error.code ?? ''),
     )
-    await assert.rejects(client.create('/x'), { code: 'COORD_NO_QUORUM', retryable: true })
+    await assert.rejects(client.create('/x'), { code: 'COORD_NO_QUORUM', notApplied: true })
     await client.close({ timeoutMs: 10 })
   })
 

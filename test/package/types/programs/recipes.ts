@@ -1,4 +1,4 @@
-/** Calls the recipes added after 0.1.0 as standalone functions, with both a client and a session. */
+/** Calls recipes as standalone functions, with both a client and a session. */
 import type { Client, Coord, Session } from 'embedded-coord'
 import * as recipes from 'embedded-coord/recipes'
 

@@ -1,4 +1,4 @@
-/** Code that the types must reject. The programs in test/released cover code that they must accept. */
+/** Code that the types must reject. The other programs here are code that they must accept. */
 import { joinEnsemble } from 'embedded-coord'
 
 interface Order {

@@ -1,7 +1,7 @@
 /** Scenarios for configuration changes. */
 
 import assert from 'node:assert/strict'
-import { featureLevel, oldestCompatibleLevel } from '../../../../lib/core/zab/features.ts'
+import { featureLevel, oldestCompatibleLevel } from '../../../../lib/core/features.ts'
 import type { MembershipOutcome } from '../../../../lib/core/zab/membership/membership-request.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { zxidPlus, zxidZero } from '../../../../lib/base/zxid.ts'
 import { TreeMachine } from '../../../../lib/core/state/tree-machine.ts'
-import { type DecisionRequest, featureLevelOf } from '../../../../lib/core/tree/decisions.ts'
+import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'
 import { alice, bob, bytes, carol, create, Fixture } from '../tree/fixture.ts'
 import { stateFrom } from '../tree/state.ts'
 
@@ -279,16 +279,5 @@ describe('the job dispatcher', () => {
       return worker
     })
     assert.deepEqual(offers, [...workers, ...workers])
-  })
-
-  it('requires feature level 5 for requests that a 0.2.0 member cannot decode', () => {
-    const request = { of: 'jobs', add: [], worker: '', end: [] } as const
-    const levels = [
-      featureLevelOf({ request }),
-      featureLevelOf({ request, acl: [] }),
-      featureLevelOf({ request: { ...request, acceptsRejections: true } }),
-      featureLevelOf({ request: { of: 'jobCommands', commands: [] } }),
-    ]
-    assert.deepEqual(levels, [4, 5, 5, 5])
   })
 })

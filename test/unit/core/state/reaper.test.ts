@@ -4,15 +4,14 @@ import { containerUnusedMsMax } from '../../../../lib/core/tree/evaluate.ts'
 import { create, Fixture } from '../tree/fixture.ts'
 
 /** The view of a leader whose log clock equals its monotonic clock. */
-const viewAt = ({ state }: Fixture, now: number, level = 4): ReaperView => ({
+const viewAt = ({ state }: Fixture, now: number): ReaperView => ({
   tree: state.tree,
-  level,
   clockMs: now,
   now,
 })
 
 describe('the reaper of expired TTL and container nodes', () => {
-  it('proposes a single entry for all expired TTL nodes, or one entry per node before feature level 4', () => {
+  it('proposes a single entry for all expired TTL nodes', () => {
     const fixture = new Fixture()
     const reaper = new Reaper(60_000)
     reaper.begin(0)
@@ -27,7 +26,7 @@ describe('the reaper of expired TTL and container nodes', () => {
     // The first proposal may still be in flight.
     assert.deepEqual(reaper.takeReapable(viewAt(fixture, due + 50)), [])
     assert.equal(reaper.nextCheck(viewAt(fixture, due + 50)), due + 100)
-    assert.equal(reaper.takeReapable(viewAt(fixture, due + 100, 3)).length, 2)
+    assert.equal(reaper.takeReapable(viewAt(fixture, due + 100)).length, 1)
   })
 
   it('reaches an empty container behind many others, although each term has only one step', () => {

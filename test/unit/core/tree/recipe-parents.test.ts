@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { featureLevels } from '../../../../lib/core/zab/features.ts'
+import { featureLevels } from '../../../../lib/core/old-rules/levels.ts'
 import { create, Fixture, remove, stampOf } from './fixture.ts'
 
 describe("a recipe's parent that gets a value after the leader has proposed its deletion", () => {

@@ -11,7 +11,6 @@ import type {
 } from '../../../../lib/core/tree/operation.ts'
 import { sessionIdFrom } from '../../../../lib/core/tree/session-id.ts'
 import { isWaiting, type SessionRecord, type SessionView } from '../../../../lib/core/tree/sessions.ts'
-import { featureLevels } from '../../../../lib/core/zab/features.ts'
 import { alice, bob, bytes, create, Fixture, passwordHash, remove, setData, stampOf } from './fixture.ts'
 import { digestOfState, recordsOf, stateFrom } from './state.ts'
 
@@ -361,20 +360,19 @@ describe('a session with many stored results', () => {
     Array.from({ length: 10 }, (_, n) => create(`/${batch}-${n}`.padEnd(10_000, 'x')))
   let fixture: Fixture
   let requests: WriteRequest[]
-  const applyAt = (level: number) => {
+  beforeEach(() => {
     fixture = new Fixture({ sessions: [alice] })
     requests = Array.from({ length: 7 }, (_, batch) => {
       const request = { ...fixture.writeRequest({ type: 'multi', operations: creations(batch) }), answeredThrough: 0 }
-      fixture.state.apply({ ...stampOf(2 + batch), level }, request)
+      fixture.state.apply(stampOf(2 + batch), request)
       return request
     })
-  }
-  const snapshot = (readerLevel?: number) => fixture.state.freeze(0, readerLevel).take(Number.POSITIVE_INFINITY)
+  })
+  const snapshot = () => fixture.state.freeze().take(Number.POSITIVE_INFINITY)
   const resultCounts = (records: SnapshotRecord[]) =>
     records.flatMap((record) => (record.kind === 'session' ? record.results.length : []))
 
   it('has several snapshot records, from which every result is restored', () => {
-    applyAt(featureLevels['0.7.0'])
     const records = snapshot()
     assert.deepEqual(resultCounts(records), [2, 2, 2, 1])
     const restored = stateFrom(records)
@@ -386,14 +384,7 @@ describe('a session with many stored results', () => {
     assert.equal(restored.sessions.get(alice)?.lastCxid, 7)
   })
 
-  it('has one record below feature level 9, unless the readers support that level', () => {
-    applyAt(featureLevels['0.6.0'])
-    assert.deepEqual(resultCounts(snapshot()), [7])
-    assert.deepEqual(resultCounts(snapshot(featureLevels['0.7.0'])), [2, 2, 2, 1])
-  })
-
   it('is not restored if one of its records is missing or repeated', () => {
-    applyAt(featureLevels['0.7.0'])
     const records = snapshot()
     for (const damaged of [records.toSpliced(2, 1), records.toSpliced(2, 0, records[2] as SnapshotRecord)])
       assert.throws(() => stateFrom(damaged), { code: 'COORD_STORE_DAMAGED' })

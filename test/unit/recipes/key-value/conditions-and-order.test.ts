@@ -27,15 +27,13 @@ describe('a condition that is undefined', () => {
     await store.set('k', '4711')
     await assert.rejects(store.delete('k', { ifEquals: undefined }), TypeError)
     await assert.rejects(store.set('k', 1, { ifEquals: undefined }), TypeError)
-    await assert.rejects(store.delete('k', { ifEquals: 1, ifValue: 1 }), /mutually exclusive/)
+    await assert.rejects(store.delete('k', { ifValue: 1 } as never), /unknown option 'ifValue'.*ifEquals/)
     assert.equal(await store.get('k'), '4711')
   })
 
-  test('causes one warning as ifValue, version or ifHeld, and keeps its meaning', async (store, coord) => {
+  test('causes one warning as version or ifHeld, and keeps its meaning', async (_, coord) => {
     await coord.create('/a')
     const cases: [string, () => Promise<unknown>][] = [
-      ['ifValue', () => store.set('k', 1, { ifValue: undefined })],
-      ['ifValue', () => store.delete('k', { ifValue: undefined })],
       ['version', () => coord.setData('/a', 1, { version: undefined })],
       ['version', () => coord.create('/b').then(() => coord.delete('/b', { version: undefined }))],
       ['version', () => coord.multi([{ type: 'check', path: '/a', version: undefined }])],
@@ -45,8 +43,6 @@ describe('a condition that is undefined', () => {
     for (const [guard, write] of cases) {
       using warnings = capturedWarnings()
       warnedGuards.clear()
-      await store.set('other', 1, { ifAbsent: true, ifValue: undefined })
-      assert.equal(await store.delete('other', { ifValue: 2 }), undefined)
       await coord.transaction().setData('/a', 1).check('/a').commit()
       assert.equal(warnings.messages.join(), '')
       await write()

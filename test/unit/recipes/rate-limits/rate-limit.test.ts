@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { FallbackRateLimit } from '../../../../lib/recipes/rate-limits/fallback.ts'
+import { ZooKeeperRateLimit } from '../../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { leaderFirst } from '../../../support/coords.ts'
 import { testWith } from '../../../support/with-fixture.ts'
@@ -206,7 +206,7 @@ describe('a rate limit', () => {
   it('still counts permits granted by the znode-based fallback after switching to the native implementation', async () => {
     await using ensemble = await createTestEnsemble({ size: 2 })
     const [a, b] = ensemble.coords
-    const earlier = new FallbackRateLimit(a.recipeContext(), 'login', login)
+    const earlier = new ZooKeeperRateLimit(a.recipeContext(), 'login', login)
     const limit = b.rateLimit('login', login)
     for (const _ of [1, 2, 3]) await ensemble.until(earlier.take('ann'))
     const answers: boolean[] = []

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { FallbackRateLimit } from '../../../../lib/recipes/rate-limits/fallback.ts'
 import type { RateLimit } from '../../../../lib/recipes/rate-limits/rate-limit.ts'
+import { ZooKeeperRateLimit } from '../../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { leaderFirst, leaderOf } from '../../../support/coords.ts'
 import { codeOf } from '../../../support/outcomes.ts'
@@ -107,7 +107,7 @@ describe('a rate limit call that a test awaits without advancing the clock', () 
       const began = ensemble.now
       for (const method of methods) assert.equal(await codeOf(limit[method]('ann')), 'COORD_NO_QUORUM')
       assert.equal(await codeOf(answer.giveBack()), 'COORD_NO_QUORUM')
-      const fallback = new FallbackRateLimit(own.recipeContext(), 'fallback', { limit: 5, perMs: 1000 })
+      const fallback = new ZooKeeperRateLimit(own.recipeContext(), 'fallback', { limit: 5, perMs: 1000 })
       assert.equal(await codeOf(fallback.tryTake('ann')), 'COORD_NO_QUORUM')
       assert.equal(ensemble.now, began)
     })

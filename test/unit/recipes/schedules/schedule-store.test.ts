@@ -21,7 +21,7 @@ describe('the schedule store', () => {
     session.multi = (async (...given: Parameters<typeof multi>) => {
       if (!isPaused && given[0][0]?.path === '/schedule/report/record') {
         isPaused = true
-        await operator.changeWork('/schedule/report', 'pauseSchedule', {})
+        await operator.workAction('/schedule/report', 'pauseSchedule', {})
       }
       return multi(...given)
     }) as typeof multi

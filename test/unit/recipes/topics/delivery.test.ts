@@ -206,8 +206,7 @@ describe('a topic', () => {
     const topic = ensemble.coord.topic('/t')
     const received: unknown[] = []
     await ensemble.until(topic.subscribe(received.push.bind(received)))
-    const published: Promise<void> = topic.publish('only')
-    await ensemble.until(published)
+    await ensemble.until(topic.publish('only'))
     await ensemble.advance(10)
     assert.deepEqual(received, ['only'])
     await assert.rejects(

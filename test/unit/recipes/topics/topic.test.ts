@@ -45,7 +45,7 @@ describe('a topic @slow', () => {
     await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs, valueEncoding: 'json' })
     const [a, b] = ensemble.coords
     const heard = await ensemble.until(heardBy(b))
-    const all: Promise<void>[] = []
+    const all: Promise<bigint>[] = []
     for (let number = 0; number < 50; number += 1) {
       all.push(a.topic('/prices').publish(number))
       await ensemble.advance(1)
@@ -76,7 +76,7 @@ describe('a topic @slow', () => {
       const [a, b, c] = ensemble.coords
       const heard = await ensemble.until(heardBy(c, '/new'))
       const numbers = Array.from({ length: 30 }, (_, number) => number)
-      const sent: Promise<void>[] = []
+      const sent: Promise<bigint>[] = []
       for (const number of numbers) {
         for (const [from, coord] of [a, b].entries()) sent.push(coord.topic('/new').publish([from, number]))
         if (number % 7 === 3) await ensemble.advance(15)

@@ -1,8 +1,8 @@
 /** Which addresses a member dials, and which link survives when two members dial each other. */
 import assert from 'node:assert/strict'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
+import { oldestCompatibleLevel } from '../../../../lib/core/features.ts'
 import type { MemberId, MemberRecord } from '../../../../lib/core/zab/configuration.ts'
-import { oldestCompatibleLevel } from '../../../../lib/core/zab/features.ts'
 import type { Message } from '../../../../lib/core/zab/message.ts'
 import type { Connection, Transport } from '../../../../lib/ports/transport.ts'
 import { defaultLimits } from '../../../../lib/runtime/limits.ts'

@@ -1,8 +1,8 @@
 /** Permission checks that lie off the paths of ordinary reads and writes. */
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from 'embedded-coord/testing'
-import { mayDecideAtLevel4 } from '../../../../lib/core/jobs/level-4.ts'
-import { legacyUses } from '../../../../lib/core/rate-limits/legacy-limits.ts'
+import { mayDecideAtLevel4 } from '../../../../lib/core/old-rules/jobs-level-4.ts'
+import { legacyUses } from '../../../../lib/core/old-rules/limit-nodes.ts'
 import type { AclEntry } from '../../../../lib/core/tree/acl.ts'
 import type { EvaluationContext } from '../../../../lib/core/tree/evaluate.ts'
 import { mayDeleteFromShared, withCreators } from '../../../../lib/core/tree/shared-acl.ts'

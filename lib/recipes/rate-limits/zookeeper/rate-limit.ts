@@ -1,34 +1,36 @@
 /**
  * The client-side rate limiter, used on ZooKeeper servers.
  *
- * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (fallback-record.ts). If the sliding
+ * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (record.ts). If the sliding
  * window has room, a process takes permits by updating that node with compare-and-set. One write obtains permits for
  * all waiting callers in the process and, under load, prefetches permits for future callers. Prefetched permits count
  * against the limit until they leave the window, even if they are never used.
  */
 
-import { warnOf } from '../../api/events/emit.ts'
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { Limiter } from '../../api/waiting/limiter.ts'
-import { minOf } from '../../base/arrays.ts'
-import { backoffMs } from '../../base/backoff.ts'
-import { CoordError, ignoring } from '../../base/errors.ts'
-import { throwIfAborted } from '../../system/aborts.ts'
-import { untilAborted } from '../../system/bounded-waits.ts'
-import { sleep } from '../../system/sleep.ts'
-import { isOutage } from '../common/failures.ts'
-import { hasEnded } from '../common/lifetime.ts'
-import { deleteIfExists, readNode, type Stat } from '../common/nodes.ts'
-import type { HandleOptions } from '../common/options.ts'
-import { createIn } from '../common/parents.ts'
-import { absolutePath, below, encodedName, nameOf, nodeName, parentOf } from '../common/paths.ts'
-import { noQuorumError } from '../common/quorum.ts'
-import { retryAcrossSessions } from '../common/retries.ts'
-import { replaceData, replaceNode } from '../common/rewrite.ts'
-import { backOff } from '../common/waiting.ts'
+import { warnOf } from '../../../api/events/emit.ts'
+import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
+import { Limiter } from '../../../api/waiting/limiter.ts'
+import { minOf } from '../../../base/arrays.ts'
+import { backoffMs } from '../../../base/backoff.ts'
+import { CoordError, ignoring } from '../../../base/errors.ts'
+import { throwIfAborted } from '../../../system/aborts.ts'
+import { untilAborted } from '../../../system/bounded-waits.ts'
+import { sleep } from '../../../system/sleep.ts'
+import { isOutage } from '../../common/failures.ts'
+import { hasEnded } from '../../common/lifetime.ts'
+import { deleteIfExists, readNode, type Stat } from '../../common/nodes.ts'
+import type { HandleOptions } from '../../common/options.ts'
+import { createIn } from '../../common/parents.ts'
+import { absolutePath, below, encodedName, nameOf, nodeName, parentOf } from '../../common/paths.ts'
+import { noQuorumError } from '../../common/quorum.ts'
+import { retryAcrossSessions } from '../../common/retries.ts'
+import { replaceData, replaceNode } from '../../common/rewrite.ts'
+import { backOff } from '../../common/waiting.ts'
+import type { RateLimitAnswer } from '../limit-calls.ts'
+import { isSwitching, untilSwitched } from '../switching.ts'
 import {
   countingAt,
-  fallbackRecordOf,
+  encodeRecord,
   joined,
   type LastGrant,
   periodIn,
@@ -38,9 +40,7 @@ import {
   validMsMax,
   without,
   withoutFuture,
-} from './fallback-record.ts'
-import type { RateLimitAnswer } from './limit-calls.ts'
-import { isSwitching, untilSwitched } from './switching.ts'
+} from './record.ts'
 
 export interface RateLimitOptions {
   /** The number of permits per key and period. */
@@ -215,7 +215,7 @@ class Key {
       const count = this.#refunded
       const found = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
       const slices = without(slicesIn(found?.data, found?.stat.mtime ?? 0), count)
-      const data = fallbackRecordOf(slices, nothing, perMs)
+      const data = encodeRecord(slices, nothing, perMs)
       const isDone =
         found === undefined ||
         (await retryAcrossSessions(this.#context, (session) => this.#write(session, data, perMs, found))) !== undefined
@@ -258,7 +258,7 @@ class Key {
       const now = leaderNow ?? found?.stat.mtime ?? 0
       const demand = Math.max(this.#requesting, this.#queued)
       const write = async (slices: readonly Slice[], last: LastGrant): Promise<boolean> => {
-        const data = fallbackRecordOf(slices, last, perMs)
+        const data = encodeRecord(slices, last, perMs)
         const stat = await retryAcrossSessions(this.#context, (session) => this.#write(session, data, perMs, found))
         if (stat !== undefined) this.#time.note(stat, this.#context.clock.now())
         return stat !== undefined
@@ -337,7 +337,7 @@ function retryAfterMs(counting: readonly Slice[], now: number, perMs: number): n
 }
 
 /** A rate limit implemented on plain znodes: `limit` permits per key in any window of `perMs`, across all processes. */
-export class FallbackRateLimit {
+export class ZooKeeperRateLimit {
   readonly #context: RecipeContext
   readonly #parent: string
   readonly #options: RateLimitOptions

@@ -4,10 +4,10 @@
  * Its behaviour must not change, not even to fix bugs.
  */
 
+import type { GroupOrder } from '../jobs/group-order.ts'
 import { isPermitted } from '../tree/acl.ts'
 import type { EvaluationContext } from '../tree/evaluate.ts'
 import { SortedNames } from '../tree/sorted-names.ts'
-import type { GroupOrder } from './group-order.ts'
 
 /**
  * The authorization check of feature level 4: every operation needs permission to create and delete jobs, regardless of

@@ -1,17 +1,14 @@
-/**
- * Submits a job with ordinary writes. This is the fallback for batched submissions (job-writes.ts), which need feature
- * level 4, or feature level 5 if the recipe has an ACL.
- */
+/** Submits a job with ordinary writes, because ZooKeeper has no batched submissions (job-writes.ts). */
 
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { Limiter } from '../../api/waiting/limiter.ts'
-import { CoordError, hasCode } from '../../base/errors.ts'
-import { findNow } from '../common/nodes.ts'
-import { childCount, createIn, ensureParent } from '../common/parents.ts'
-import { below, nameOf, parentOf } from '../common/paths.ts'
-import { runQueued } from '../common/quorum.ts'
-import { retryAcrossSessions } from '../common/retries.ts'
-import type { JobsPaths } from './jobs-tree.ts'
+import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
+import { Limiter } from '../../../api/waiting/limiter.ts'
+import { CoordError, hasCode } from '../../../base/errors.ts'
+import { findNow } from '../../common/nodes.ts'
+import { childCount, createIn, ensureParent } from '../../common/parents.ts'
+import { below, nameOf, parentOf } from '../../common/paths.ts'
+import { runQueued } from '../../common/quorum.ts'
+import { retryAcrossSessions } from '../../common/retries.ts'
+import type { JobsPaths } from '../jobs-tree.ts'
 
 export interface Submission {
   readonly name: string

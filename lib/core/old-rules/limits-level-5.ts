@@ -6,8 +6,8 @@
  */
 
 import { maxOf } from '../../base/arrays.ts'
-import { isCarried } from './key-periods.ts'
-import { carriedSerial, countingAt, merged, type PermitList, pairsOf, periodOf } from './permit-list.ts'
+import { isCarried } from '../rate-limits/key-periods.ts'
+import { carriedSerial, countingAt, merged, type PermitList, pairsOf, periodOf } from '../rate-limits/permit-list.ts'
 
 /**
  * Returns the consumed permits that carry over to the period `perMs` from a shorter period, so that lengthening a rate

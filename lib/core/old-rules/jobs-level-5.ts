@@ -1,6 +1,6 @@
-/** Support for the workers of release 0.3.0. This code is permanent, because clients of every release are served. */
-import type { QueueNodes } from './queue-nodes.ts'
-import { recordIn } from './records.ts'
+/** A rule for the workers of release 0.3.0. None can connect any more, but stored logs have their registrations. */
+import type { QueueNodes } from '../jobs/queue-nodes.ts'
+import { recordIn } from '../jobs/records.ts'
 
 /**
  * Whether a worker of release 0.3.0 is registered. Such a worker takes an event without a value for a timeout, and all

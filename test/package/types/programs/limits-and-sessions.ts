@@ -1,4 +1,4 @@
-/** The API that release 0.2.0 added: weighted and fixed-window rate limits, and bulk operations on HTTP sessions. */
+/** Weighted and fixed-window rate limits, and bulk operations on HTTP sessions. */
 import { joinEnsemble } from 'embedded-coord'
 import { type SessionStore, sessionStore } from 'embedded-coord/adapters/session-store'
 import type { RateLimit, RateLimitAnswer, RateLimitOptions, UseOptions } from 'embedded-coord/recipes'

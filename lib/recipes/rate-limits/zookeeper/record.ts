@@ -1,12 +1,12 @@
 /**
- * The node format for one rate limit key in the fallback (client-side) rate limiter, compatible with releases through
- * 0.2.0-alpha.2. All times are on the leader's clock, which also sets the node's mtime.
+ * The node format for one rate limit key on ZooKeeper.
+ * All times are on the leader's clock, which also sets the node's mtime.
  *
  * A process takes permits in batches called grants. The permits of the last grant are valid for `validMs` after the
  * node's mtime. Older grants are merged into time slices to keep the node small.
  */
-import { isObject } from '../../api/options/checks.ts'
-import { fromJson, toJson } from '../common/json.ts'
+import { isObject } from '../../../api/options/checks.ts'
+import { fromJson, toJson } from '../../common/json.ts'
 
 /** The number of permits used during a time range. */
 export interface Slice {
@@ -57,7 +57,7 @@ export function periodIn(data: Uint8Array | undefined): number {
 const areNumbers = (value: unknown): value is readonly number[] =>
   Array.isArray(value) && value.length <= 3 && value.every((part) => Number.isFinite(part) && part >= 0)
 
-export function fallbackRecordOf(slices: readonly Slice[], last: LastGrant, perMs: number): Uint8Array {
+export function encodeRecord(slices: readonly Slice[], last: LastGrant, perMs: number): Uint8Array {
   return toJson({
     perMs,
     slices: joined(slices, perMs).map(({ from, until, uses }) => [from, until, uses]),

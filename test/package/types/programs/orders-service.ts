@@ -33,7 +33,7 @@ export async function main(): Promise<void> {
     const next: Stat = await orders.setData(path, { id: 'a', items: (items ?? 0) + 1 }, { version: stat.version })
     console.log(JSON.stringify(next), zxid)
   } catch (error) {
-    if (error instanceof CoordError && error.code === 'COORD_BAD_VERSION') console.log(error.zkCode, error.retryable)
+    if (error instanceof CoordError && error.code === 'COORD_BAD_VERSION') console.log(error.zkCode, error.notApplied)
     else throw error
   }
   coord.on('state', (next, previous, reason) => console.log(next.toUpperCase(), previous, reason))

@@ -1,11 +1,10 @@
 /**
  * Rate-limit permits in the legacy format: one TTL node per key, `/limits/<name>/<key>`
- * (recipes/rate-limits/fallback-record.ts). While such a node exists, it records every permit of its key, including the
+ * (recipes/rate-limits/zookeeper/record.ts). While such a node exists, it records every permit of its key, including the
  * permits that the state machine grants, so legacy and current clients share one limit. The node is deleted once no
  * legacy client has written it for a full period.
  *
- * This file is permanent. Stores and snapshots of release 0.2.0-alpha.2 contain these nodes, clients of that release
- * still write them, and every replica must evaluate feature level 4 exactly as 0.2.0 does.
+ * Stores and snapshots of release 0.2.0-alpha.2 contain these nodes, and clients behind the ZooKeeper gateway write them.
  */
 import { isPermitted } from '../tree/acl.ts'
 import { type EvaluationContext, noteChange, removeNode } from '../tree/evaluate.ts'
