@@ -67,7 +67,17 @@ class Rogue {
     if (!(await this.opened())) return
     const name = Array.from({ length: 32 }, () => Math.floor(Math.random() * 16).toString(16)).join('')
     const opening = { timeoutMs: 60_000, requestTimeoutMs: 10_000, answeredThrough: 0 }
-    this.#send({ kind: 'hello', version: 1, link: name, nextLink: name, opening, received: 0, sentAt: 1, token })
+    this.#send({
+      kind: 'hello',
+      version: 1,
+      level: 12,
+      link: name,
+      nextLink: name,
+      opening,
+      received: 0,
+      sentAt: 1,
+      token,
+    })
     await this.#next()
   }
 

@@ -25,8 +25,8 @@ export interface ReleaseWithClients extends Release {
 }
 
 /**
- * The commit of every release, oldest release first. Each release has a folder here, and its stores, programs and
- * clients must keep working. The two pre-releases were numbered afterwards, so their package.json says 0.1.0.
+ * The commit of every release, oldest release first. Each release has a folder here, and its stores must open.
+ * The two pre-releases were numbered afterwards, so their package.json says 0.1.0.
  */
 export const releaseCommits: Readonly<Record<string, string>> = {
   '0.1.0': '61936dde87ae679706929a8fd3ed8b3504209ed0',

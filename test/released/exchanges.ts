@@ -10,12 +10,11 @@ import { sessionStore } from '../../adapters/session-store/index.ts'
 import type { Client } from '../../lib/index.ts'
 import type { Held, Schedule, Worker } from '../../lib/recipes/index.ts'
 import { until } from '../integration/sockets/fixture.ts'
-import { lastRelease, releasesSince } from './build.ts'
 
 type Exchange = (one: Client<unknown>, other: Client<unknown>) => Promise<void>
 
 /** The exchanges, keyed by the feature that they exercise. */
-const exchanges: Readonly<Record<string, Exchange>> = {
+export const exchanges: Readonly<Record<string, Exchange>> = {
   values: async (one, other) => {
     const changes: string[] = []
     await other.create('/node', { max: 1 }, { parents: true })
@@ -387,18 +386,4 @@ const exchanges: Readonly<Record<string, Exchange>> = {
     assert.equal(await job.send('approval', 'yes'), true)
     assert.deepEqual(await job.result(), [1, 'yes'])
   },
-}
-
-/** The features that each release added. */
-const addedIn: Readonly<Record<string, readonly string[]>> = {
-  '0.2.0-alpha.2': ['jobs', 'rate limits', 'sessions of visitors', 'topics', 'work that is done once'],
-  '0.3.0': ['key-value stores', 'durable steps'],
-}
-
-/** Returns the exchanges that `release` supports. */
-export function exchangesOf(release: string): Exchange[] {
-  const missing = releasesSince(release === 'current' ? lastRelease : release)
-    .slice(1)
-    .flatMap((later) => addedIn[later] ?? [])
-  return Object.entries(exchanges).flatMap(([use, exchange]) => (missing.includes(use) ? [] : exchange))
 }

@@ -1,13 +1,12 @@
 /** What holds the feature level back. `deployments/rollback.test.ts` runs the previous release itself. */
 import assert from 'node:assert/strict'
 import { featureLevel } from '../../../lib/core/features.ts'
-import { featureLevels } from '../../../lib/core/old-rules/levels.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { Deployment } from '../../support/deployment.ts'
 import { Replicas } from '../../support/replicas.ts'
 
-const held = { compatibleWith: '0.6.0' } as const
-const earlier = featureLevels['0.6.0']
+const held = { compatibleWith: '0.13.0' } as const
+const earlier = 11
 
 function statusOf(deployment: Deployment) {
   const leader = deployment.world.machines.find(({ isUp, coord }) => isUp && coord?.member.role === 'leader')
@@ -33,7 +32,7 @@ describe('compatibleWith @slow', () => {
     await deployment.start('d', 'a b c', { ...held, role: 'observer' })
     await deployment.until(deployment.coord('d').create('/late'))
     const [warning = '', ...more] = deployment.warnings('COORD_WARN_FEATURE_LEVEL')
-    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.6\.0 needs a restore/)
+    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.13\.0 needs a restore/)
     assert.deepEqual(more, [])
   })
 
@@ -71,9 +70,12 @@ describe('compatibleWith @slow', () => {
   })
 
   it('accepts only the releases that can join', async () => {
-    await using coord = await joinEnsemble({ compatibleWith: '0.7.0' })
-    assert.equal(coord.explain().featureLevel?.active, featureLevels['0.7.0'])
-    for (const compatibleWith of ['0.5.0', '0.6', '', 'constructor', 8 as never])
-      await assert.rejects(joinEnsemble({ compatibleWith }), /^TypeError: compatibleWith must be '0.6.0' or '0.7.0'/)
+    for (const compatibleWith of ['0.10.0', '0.13.0']) {
+      await using coord = await joinEnsemble({ compatibleWith })
+      assert.equal(coord.explain().featureLevel?.active, earlier)
+    }
+    const upgradeStep = /^TypeError: compatibleWith must be '0.13.0'.*restart all members with 0.13.0 and without/
+    for (const compatibleWith of ['0.9.0', '0.14.0', '0.13', '', 'constructor', 11 as never])
+      await assert.rejects(joinEnsemble({ compatibleWith }), upgradeStep)
   })
 })

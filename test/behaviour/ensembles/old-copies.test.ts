@@ -1,6 +1,8 @@
 /** One store that goes back in time never costs the other members their data. */
+
 import assert from 'node:assert/strict'
 import { zxidZero } from '../../../lib/base/zxid.ts'
+import { featureLevels } from '../../../lib/core/old-rules/levels.ts'
 import type { MessageOf } from '../../../lib/core/zab/message.ts'
 import { lacksCommitted, provenCommit } from '../../../lib/core/zab/outdated-leader.ts'
 import type { MemberWatermark } from '../../../lib/core/zab/watermarks.ts'
@@ -12,7 +14,7 @@ import { Deployment } from '../../support/deployment.ts'
 interface Setting {
   readonly tail?: number
   readonly checkpointEntries?: number
-  readonly compatibleWith?: '0.6.0'
+  readonly compatibleWith?: '0.13.0'
 }
 
 const abc = 'a b c'
@@ -137,7 +139,7 @@ describe('LG15: an old copy of a store @slow', () => {
     ['snapshot', 20],
   ] as const) {
     it(`cannot make a member discard writes by ${how}, with a lagging voter and at the previous feature level`, async () => {
-      const options = { compatibleWith: '0.6.0' } as const
+      const options = { compatibleWith: '0.13.0' } as const
       await takeCopy(3, { tail, ...options })
       await deployment.stop('c')
       await deployment.advance(4000)
@@ -188,7 +190,7 @@ describe('LG15: an old copy of a store @slow', () => {
   })
 
   it('is not suspected behind a snapshot that omits a watermark, as those of 0.6.0 do', async () => {
-    await takeCopy(3, { compatibleWith: '0.6.0' })
+    await takeCopy(3)
     await write('a', 'new')
     const [leader, learner] = [zabOf('a'), zabOf('b')]
     const zxid = leader.committed
@@ -200,7 +202,10 @@ describe('LG15: an old copy of a store @slow', () => {
         ...snapshot,
         marks: marks.flatMap((mark) => (mark.id === zabOf('c').id ? change(mark) : mark)),
       })
-    assert.deepEqual([isRejected(() => []), isRejected((mark) => [{ ...mark, zxid: zxidZero }])], [false, true])
+    const verdicts = () => [isRejected(() => []), isRejected((mark) => [{ ...mark, zxid: zxidZero }])]
+    assert.deepEqual(verdicts(), [true, true])
+    Object.assign(learner.configurations.latest?.configuration ?? {}, { features: featureLevels['0.6.0'] })
+    assert.deepEqual(verdicts(), [false, true])
   })
 
   it('is not suspected for reverting a configuration change that only the old voters have acknowledged', async () => {

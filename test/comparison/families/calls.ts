@@ -1,7 +1,7 @@
 /** Every public call before, during and after a disruption, and the recipe functions on a coord of an earlier release. */
 import { EventEmitter } from 'node:events'
 import type { Client } from '../../../lib/index.ts'
-import { releases } from '../../released/build.ts'
+import { lastRelease } from '../../released/build.ts'
 import { rows } from '../../support/public-calls.ts'
 import { type Deployment, type Disruption, deploy, disrupt, disruptedModes, disruptions } from '../disruptions.ts'
 import { type Api, CallOutcomes, type Outcome, resultOf, type Scenario } from '../scenario.ts'
@@ -90,17 +90,16 @@ export function* scenarios(): Iterable<Scenario> {
         },
       }
 
-  for (const release of releases.slice(-2))
-    for (const name of ['leader crash', 'long outage'] as const)
-      yield {
-        name: `coord of ${release} | ${name} | after`,
-        isSample: name === 'long outage',
-        async run({ recipes }, { seed, load }) {
-          await using deployment = await deploy(await load(release), seed, 'embedded')
-          const disruption = disruptions[name]
-          return await callAll(deployment, disruption, disruption.ms + 3000, {
-            adapt: (client) => withRecipes(client, recipes),
-          })
-        },
-      }
+  for (const name of ['leader crash', 'long outage'] as const)
+    yield {
+      name: `coord of ${lastRelease} | ${name} | after`,
+      isSample: name === 'long outage',
+      async run({ recipes }, { seed, load }) {
+        await using deployment = await deploy(await load(lastRelease), seed, 'embedded')
+        const disruption = disruptions[name]
+        return await callAll(deployment, disruption, disruption.ms + 3000, {
+          adapt: (client) => withRecipes(client, recipes),
+        })
+      },
+    }
 }

@@ -9,7 +9,7 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { type Coord, type ErrorCode, type JoinOptions, setWarningHandler } from '../../../lib/index.ts'
-import { released } from '../../released/build.ts'
+import { lastRelease, released } from '../../released/build.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { rejectsWithCause } from '../../support/stalls.ts'
@@ -209,7 +209,7 @@ describe('following the advice of', () => {
       await first.create('/orders')
       const machine = place === 'a store' ? 0 : 3
       if (machine === 0) await first.close()
-      const earlier = await released('0.9.0')
+      const earlier = await released(lastRelease)
       const joining = earlier.joinEnsemble({
         name: `m${machine}`,
         listen: { port: machines.portOf(machine) },
@@ -221,11 +221,11 @@ describe('following the advice of', () => {
       await assertOrders(second)
     })
 
-  test('COORD_PROTOCOL for a shared member with an old host: stop all processes first', async (machines) => {
+  test('COORD_PROTOCOL for a shared member with an old host: upgrade it first', async (machines) => {
     const share = machines.folder()
     await using host = await (await released('0.5.0')).joinEnsemble({ share })
     await host.create('/orders')
-    await rejectsWith('COORD_PROTOCOL', machines.join({ share }), /stop all processes first/)
+    await rejectsWith('COORD_PROTOCOL', machines.join({ share }), /first run all members/)
     await host.close()
     await assertOrders(await machines.join({ share }))
   })

@@ -1,11 +1,12 @@
 /** A rolling upgrade during which legacy and current processes submit and run jobs. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import type { Job } from '../../../lib/recipes/index.ts'
-import { lastRelease, type Release, released, releasedWithClients } from '../../released/build.ts'
+import { lastRelease, type Release, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { founders, until } from '../sockets/fixture.ts'
@@ -60,8 +61,7 @@ it('stored jobs survive a rolling upgrade: no job is lost or runs twice concurre
   await Promise.all(coords.map((coord) => coord.close()))
 })
 
-it('no job is lost or runs twice concurrently when a 0.2.0-alpha.2 client becomes the job dispatcher and then disconnects', async () => {
-  const earlier = await releasedWithClients('0.2.0-alpha.2')
+it('no job is lost or runs twice concurrently when a worker that acts as on ZooKeeper becomes the master and then disconnects', async () => {
   await using coord = await joinEnsemble({ valueEncoding: 'json' })
   await using server = await serveClients(coord, { port: 0 })
   const running = new Set<number>()
@@ -81,11 +81,12 @@ it('no job is lost or runs twice concurrently when a 0.2.0-alpha.2 client become
     for (const job of await Promise.all(submitted)) await job.result()
   }
   await submitSome()
-  const client = await earlier.connect(server.address, { valueEncoding: 'json' })
-  await client.jobs<number>('mails').work(work('earlier'), { capacity: 2 })
+  const client = await connect(server.address, { valueEncoding: 'json' })
+  Object.defineProperty(client.session, 'level', { value: 0 })
+  await client.jobs<number>('mails').work(work('master'), { capacity: 2 })
   await until('it is the master', async () => (await coord.exists('/jobs/mails/masters'))?.numChildren === 1)
   await submitSome()
-  assert.ok([...by.values()].includes('earlier'))
+  assert.ok([...by.values()].includes('master'))
   await client.close()
   await submitSome()
   assert.equal(by.size, count)

@@ -1,8 +1,9 @@
 /** Processes of different releases share one rate limit. */
 import assert from 'node:assert/strict'
+import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { lastRelease, released, releasedWithClients } from '../../released/build.ts'
+import { lastRelease, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { founders } from '../sockets/fixture.ts'
 
@@ -27,11 +28,11 @@ it('a rate limit keeps its count through a rolling upgrade', async () => {
   }
 })
 
-it('a 0.2.0-alpha.2 client and a member running the current release share the same rate limit', async () => {
-  const legacy = await releasedWithClients('0.2.0-alpha.2')
+it('a client that counts as on ZooKeeper shares its rate limit with a member', async () => {
   await using coord = await joinEnsemble()
   await using server = await serveClients(coord, { port: 0 })
-  await using client = await legacy.connect(server.address)
+  await using client = await connect(server.address)
+  Object.defineProperty(client.session, 'level', { value: 0 })
   const granted = [await take(client)]
   for (let count = 0; count < 6; count += 1) granted.push(await take(coord))
   await client.sync()

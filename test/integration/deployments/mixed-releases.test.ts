@@ -1,4 +1,4 @@
-/** Processes of legacy releases and of the current release interoperate, as they must during a deploy. */
+/** Processes of earlier releases and of the current release interoperate, as they must during a deploy. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '../../../adapters/clients/client.ts'
@@ -16,7 +16,7 @@ import {
   releasesSince,
   runReleased,
 } from '../../released/build.ts'
-import { exchangesOf } from '../../released/exchanges.ts'
+import { exchanges } from '../../released/exchanges.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { runCli } from '../adapters/run-cli.ts'
@@ -40,7 +40,7 @@ it('members running the previous and current releases interoperate, regardless o
     const { name } = leader.member
     if (fresh.member.leader?.name !== name) await fresh.transferLeadership(name)
     await until(`${name} leads`, () => [old, fresh].every(({ member }) => member.leader?.name === name))
-    for (const exchange of exchangesOf(lastRelease)) {
+    for (const exchange of Object.values(exchanges)) {
       const other = leader === old ? fresh : old
       await exchange(leader.namespace(`/${name}`), other.namespace(`/${name}`))
     }
@@ -48,8 +48,7 @@ it('members running the previous and current releases interoperate, regardless o
 })
 
 for (const [clientsOf, membersOf] of [
-  // Release 0.1.0 had no remote clients.
-  ...releasesSince('0.2.0-alpha.1').map((release) => [release, 'current'] as const),
+  ...releasesSince('0.9.0').map((release) => [release, 'current'] as const),
   ['current', lastRelease],
 ] as const)
   it(`a ${clientsOf} client can use every recipe when connected to a ${membersOf} member`, async () => {
@@ -59,11 +58,26 @@ for (const [clientsOf, membersOf] of [
     await using coord = await hosting.joinEnsemble({ valueEncoding: 'json' })
     await using server = await hosting.serveClients(coord, { port: 0 })
     await using client = await connecting.connect(server.address, { valueEncoding: 'json' })
-    for (const exchange of exchangesOf(clientsOf)) {
+    for (const exchange of Object.values(exchanges)) {
       await exchange(coord.namespace('/a'), client.namespace('/a'))
       await exchange(client.namespace('/b'), coord.namespace('/b'))
     }
   })
+
+for (const release of ['0.2.0-alpha.1', '0.8.0'])
+  it(`a ${release} client is rejected with the upgrade step`, async () => {
+    await using coord = await joinEnsemble()
+    await using server = await serveClients(coord, { port: 0 })
+    const connecting = (await releasedWithClients(release)).connect(server.address)
+    await assert.rejects(connecting, { code: 'COORD_PROTOCOL', message: /upgrade it to release 0\.13\.0/ })
+  })
+
+it('a client rejects an ensemble below level 11 with the upgrade step', async () => {
+  const earlier = await releasedWithClients(lastRelease)
+  await using coord = await earlier.joinEnsemble({ compatibleWith: '0.9.0' })
+  await using server = await earlier.serveClients(coord, { port: 0 })
+  await assert.rejects(connect(server.address), { code: 'COORD_PROTOCOL', message: /level 10; first run all members/ })
+})
 
 describe('compatibility between releases', () => {
   const runEarlier: Command = (words, environment) => runReleased(lastRelease, words, environment)
@@ -88,7 +102,7 @@ describe('compatibility between releases', () => {
       const host = await hosting.joinEnsemble(options)
       await using next = await joining.joinEnsemble(options)
       await creator?.close()
-      for (const exchange of exchangesOf(lastRelease)) await exchange(host.namespace('/a'), next.namespace('/a'))
+      for (const exchange of Object.values(exchanges)) await exchange(host.namespace('/a'), next.namespace('/a'))
       const lock = await next.lock('/locks/kept')
       const writes = Array.from({ length: 20 }, (_, index) => next.create(`/written-${index}`, index))
       await host.close()
@@ -106,7 +120,7 @@ describe('compatibility between releases', () => {
 })
 
 for (const [commandsOf, membersOf] of [
-  ...releasesSince('0.2.0-alpha.2').map((release) => [release, 'current'] as const),
+  [lastRelease, 'current'],
   ['current', lastRelease],
 ] as const)
   it(`the ${commandsOf} CLI reads and writes data on a ${membersOf} member`, async () => {
@@ -121,7 +135,7 @@ for (const [commandsOf, membersOf] of [
     }
     await coord.create('/config', '1')
     const lock = await coord.lock('/locks/ledger')
-    assert.match(await ask('status'), /^(?:quorum available: the leader is one|a quorum serves: one leads) /)
+    assert.match(await ask('status'), /^quorum available: the leader is one /)
     assert.equal(await ask('set', '/config', '2'), 'version 1\n')
     assert.equal((await coord.getData('/config')).data, '2')
     assert.match(await ask('who', '/locks/ledger'), /holds +one/)
@@ -172,10 +186,10 @@ it('50,000 stored jobs complete during a rolling upgrade, and no job runs twice 
     await goOn(5000)
     const upgraded = coords[0] as Coord<unknown>
     {
-      // A 0.2.0-alpha.2 client assigns the jobs as their master until it disconnects.
-      const legacy = await releasedWithClients('0.2.0-alpha.2')
+      // A worker that acts as on ZooKeeper assigns the jobs as their master until it disconnects.
       await using server = await serveClients(upgraded, { port: 0 })
-      await using client = await legacy.connect(server.address, { valueEncoding: 'json' })
+      await using client = await connect(server.address, { valueEncoding: 'json' })
+      Object.defineProperty(client.session, 'level', { value: 0 })
       const worker = await work(client)
       await until('the client is master', () => worker.isMaster, timeoutMs)
       await goOn(5000)

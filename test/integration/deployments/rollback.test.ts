@@ -15,13 +15,13 @@ import { runCli } from '../adapters/run-cli.ts'
 import { addressAt, leaderOf, until, World } from '../sockets/fixture.ts'
 
 const current: Release = { FileStorage, joinEnsemble }
-/** The oldest release that `compatibleWith` can name. */
-const oldestRelease = '0.6.0'
 
-const holding = (compatibleWith: string): Release => ({
+const previous = await released(lastRelease)
+const held: Release = {
   FileStorage,
-  joinEnsemble: ((options: JoinOptions) => joinEnsemble({ ...options, compatibleWith })) as typeof joinEnsemble,
-})
+  joinEnsemble: ((options: JoinOptions) =>
+    joinEnsemble({ ...options, compatibleWith: lastRelease })) as typeof joinEnsemble,
+}
 
 /** Members with stores that restart on any release, and the nodes that they have written. */
 class Members implements AsyncDisposable {
@@ -94,86 +94,65 @@ class Members implements AsyncDisposable {
   }
 }
 
-for (const version of [oldestRelease, lastRelease]) {
-  const previous = await released(version)
-  const held = holding(version)
-
-  describe(`an upgrade from ${version} with compatibleWith`, () => {
-    it('is rolled back member by member, and raises the level once the option is removed', async () => {
-      await using members = new Members(await freePorts(3))
-      await members.restart(previous, 0, 1, 2)
-      for (const index of [0, 1, 2]) await members.restart(held, index)
-      await members.checkpoint()
-      // The last release has today's level, so the option holds nothing back.
-      const line = version === lastRelease ? /^$/ : /^feature level 8 of 11, held back by m., m., m. \(compatibleWith/
-      assert.match((await members.levelLine()) ?? '', line)
-      for (const index of [0, 1, 2]) await members.restart(previous, index)
-      await members.assertComplete()
-      for (const release of [held, current]) for (const index of [0, 1, 2]) await members.restart(release, index)
-      await until('the level rises', () => members.coords.every(({ session }) => session.level === featureLevel))
-      assert.equal(await members.levelLine(), undefined)
-      await members.assertComplete()
-    })
-
-    for (const indexes of [[0], [0, 1, 2]])
-      it(`is rolled back offline, if the new release has created the stores of ${indexes.length} voters`, async () => {
-        await using members = new Members(await freePorts(indexes.length))
-        await members.restart(held, ...indexes)
-        await members.checkpoint()
-        await members.restart(previous, ...indexes)
-        await members.assertComplete()
-      })
-
-    it('is rolled back from an archive after all replicas have stopped', async () => {
-      await using world = new World()
-      const options = replicaOptions(world.folder())
-      // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
-      const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 6000, isClosed: true }
-      await options.bootstrap?.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
-      for (const [index, release] of [previous, held, held, previous].entries()) {
-        await using coord = await release.joinEnsemble(options)
-        assert.equal(await coord.counter('/starts').add(1), index + 1)
-      }
-    })
-
-    it('is rolled back in a share directory, even if only a process that is not the host has the option', async () => {
-      await using world = new World()
-      const options = { share: join(world.folder(), 'coord') }
-      const first = await previous.joinEnsemble(options)
-      await using host = await current.joinEnsemble(options)
-      await first.close()
-      await host.create('/first')
-      await (async () => {
-        await using guest = await held.joinEnsemble(options)
-        // A new host waits 5 s for other processes before it allows a higher level.
-        await sleep(7500)
-        await guest.create('/second')
-        await host.close()
-      })()
-      await using last = await previous.joinEnsemble(options)
-      await using guest = await held.joinEnsemble(options)
-      assert.notEqual(await last.exists('/first'), undefined)
-      assert.notEqual(await guest.exists('/second'), undefined)
-    })
+describe(`an upgrade from ${lastRelease} with compatibleWith`, () => {
+  it('is rolled back member by member, and raises the level once the option is removed', async () => {
+    await using members = new Members(await freePorts(3))
+    await members.restart(previous, 0, 1, 2)
+    for (const index of [0, 1, 2]) await members.restart(held, index)
+    await members.checkpoint()
+    assert.match((await members.levelLine()) ?? '', /^feature level 11 of 12, held back by m., m., m. \(compatibleWith/)
+    for (const index of [0, 1, 2]) await members.restart(previous, index)
+    await members.assertComplete()
+    for (const release of [held, current]) for (const index of [0, 1, 2]) await members.restart(release, index)
+    await until('the level rises', () => members.coords.every(({ session }) => session.level === featureLevel))
+    assert.equal(await members.levelLine(), undefined)
+    await members.assertComplete()
   })
-}
+
+  for (const indexes of [[0], [0, 1, 2]])
+    it(`is rolled back offline, if the new release has created the stores of ${indexes.length} voters`, async () => {
+      await using members = new Members(await freePorts(indexes.length))
+      await members.restart(held, ...indexes)
+      await members.checkpoint()
+      await members.restart(previous, ...indexes)
+      await members.assertComplete()
+    })
+
+  it('is rolled back from an archive after all replicas have stopped', async () => {
+    await using world = new World()
+    const options = replicaOptions(world.folder())
+    // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
+    const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 6000, isClosed: true }
+    await options.bootstrap?.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
+    for (const [index, release] of [previous, held, held, previous].entries()) {
+      await using coord = await release.joinEnsemble(options)
+      assert.equal(await coord.counter('/starts').add(1), index + 1)
+    }
+  })
+
+  it('is rolled back in a share directory, even if only a process that is not the host has the option', async () => {
+    await using world = new World()
+    const options = { share: join(world.folder(), 'coord') }
+    const first = await previous.joinEnsemble(options)
+    await using host = await current.joinEnsemble(options)
+    await first.close()
+    await host.create('/first')
+    await (async () => {
+      await using guest = await held.joinEnsemble(options)
+      // A new host waits 5 s for other processes before it allows a higher level.
+      await sleep(7500)
+      await guest.create('/second')
+      await host.close()
+    })()
+    await using last = await previous.joinEnsemble(options)
+    await using guest = await held.joinEnsemble(options)
+    assert.notEqual(await last.exists('/first'), undefined)
+    assert.notEqual(await guest.exists('/second'), undefined)
+  })
+})
 
 describe('an upgrade of the voters', () => {
-  const lastReleaseOfLowerLevel = '0.9.0'
-
-  it('names the member that holds the level below that of an earlier leader', async () => {
-    const previous = await released(lastReleaseOfLowerLevel)
-    await using members = new Members(await freePorts(3))
-    await members.restart(holding(oldestRelease), 0, 1, 2)
-    await members.restart(current, 0)
-    await members.restart(previous, 2)
-    await members.coords[2]?.transferLeadership('m2')
-    await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
-    assert.match((await members.levelLine()) ?? '', /^feature level 8 of 10, held back by m1 \(/)
-  })
-
   it('lets an observer of the previous release restart, and names it in the status', async () => {
-    const previous = await released(lastReleaseOfLowerLevel)
     await using members = new Members(await freePorts(4), 3)
     await members.restart(previous, 0, 1, 2, 3)
     for (const index of [0, 1]) await members.restart(current, index)
@@ -181,13 +160,13 @@ describe('an upgrade of the voters', () => {
     await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
     assert.match(
       (await members.levelLine()) ?? '',
-      /^feature level 10 of 11, held back by m2, m3 \(an earlier release\)$/,
+      /^feature level 11 of 12, held back by m2, m3 \(an earlier release\)$/,
     )
     await members.restart(current, 2)
-    assert.equal(await members.levelLine(), 'feature level 10 of 11, held back by m3 (an earlier release)')
+    assert.equal(await members.levelLine(), 'feature level 11 of 12, held back by m3 (an earlier release)')
     await members.coords[3]?.close()
     await sleep(1000)
-    assert.equal(await members.levelLine(), 'feature level 10 of 11, held back by m3 (not connected)')
+    assert.equal(await members.levelLine(), 'feature level 11 of 12, held back by m3 (not connected)')
     await members.restart(previous, 3)
     await members.assertComplete()
   })

@@ -1,9 +1,8 @@
-/** `share` with processes that are more than one release apart. mixed-releases.test.ts covers the previous release. */
+/** `share` with processes below the oldest compatible level. mixed-releases.test.ts covers the previous release. */
 import assert from 'node:assert/strict'
 import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import { type Release, released } from '../../released/build.ts'
 import { folderFor } from '../../support/temp-folder.ts'
-import { until } from '../sockets/fixture.ts'
 
 describe('joinEnsemble with the share option', () => {
   let legacy: Release
@@ -17,13 +16,13 @@ describe('joinEnsemble with the share option', () => {
     options = { share: folder.at('coord'), valueEncoding: 'json' }
   })
 
-  for (const release of ['0.2.0-alpha.2', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])
+  for (const release of ['0.2.0-alpha.2', '0.5.0', '0.9.0'])
     it(`fails if a ${release} process hosts the shared member, without disrupting that process`, async () => {
       await using host = await (await released(release)).joinEnsemble(options)
       const lock = await host.lock('/locks/kept')
       await assert.rejects(joinEnsemble(options), {
         code: 'COORD_PROTOCOL',
-        message: /incompatible releases: .*older than 0\.6\.0.*stop all processes first/,
+        message: /incompatible releases: .*first run all members with release 0\.13\.0/,
       })
       await host.create('/written', 1)
       assert.ok(lock.held)
@@ -39,10 +38,7 @@ describe('joinEnsemble with the share option', () => {
       code: 'COORD_PROTOCOL',
       message: /earlier release.*deploy the newer release/,
     })
-    await until('feature level 4 is committed', async () => {
-      await current.sync()
-      return (current.recipeContext().session.level ?? 0) >= 4
-    })
+    assert.ok((current.session.level ?? 0) >= 11)
     await current.close()
     // Without a host, the store itself rejects the old release.
     await assert.rejects(legacy.joinEnsemble(options), { code: 'COORD_PROTOCOL', message: /deploy a newer version/ })

@@ -6,7 +6,7 @@ import { observe } from '../../../adapters/metrics/index.ts'
 import type { Zab } from '../../../lib/core/zab/zab.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { LoadProbe } from '../../../lib/runtime/time/load-probe.ts'
-import { released } from '../../released/build.ts'
+import { lastRelease, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { runCli } from '../adapters/run-cli.ts'
 import { founders, test, until } from './fixture.ts'
@@ -18,14 +18,14 @@ function prometheus(coord: Coord): Promise<string> {
 }
 
 describe('a busy leader', () => {
-  test('shows in the status and the metrics, and keeps its link to a member of 0.9.0', async (world) => {
+  test('shows in the status and the metrics, and keeps its link to a member of the last release', async (world) => {
     let busy: string | undefined
     const probe = mock.method(LoadProbe.prototype, 'follow', function (this: LoadProbe, { self }: Zab) {
       this.level = self.name === busy ? 'busy' : undefined
     })
     world.defer(() => probe.mock.restore())
     const [first, second, third] = founders(await freePorts(3), { timing: { syncLimitMs: 20_000 } })
-    const api = await released('0.9.0')
+    const api = await released(lastRelease)
     const [leader, follower, joined] = await Promise.all([
       world.join(first),
       world.join(second),

@@ -113,23 +113,21 @@ describe("the manual's procedure", () => {
     assert.equal(await machines.carryOn(), 11_011)
   })
 
-  // 0.9.0 is the last release of a lower feature level.
-  for (const releaseName of [lastRelease, '0.9.0'])
-    it(`rolls back to ${releaseName} through a snapshot, without losing a write`, async () => {
-      await using machines = new Machines(await freePorts(3))
-      await machines.start()
-      await machines.add(110)
-      await machines.stop()
-      const [command = ''] = blocksOf('docs/operations/upgrading.md', 'If the level is too high', 'sh')
-      const saved: { file: string; zxid: bigint }[] = []
-      for (const index of [0, 1, 2]) {
-        const file = `/backup/rollback-${index}.snapshot`
-        const output = await machines.run(command.replace('/backup/rollback.snapshot', file), index)
-        const [, epoch = '', counter = ''] = /zxid (\d+)\.(\d+)/.exec(output) ?? assert.fail(output)
-        saved.push({ file, zxid: (BigInt(epoch) << 32n) + BigInt(counter) })
-      }
-      Object.assign(machines, { release: await released(releaseName), releaseName })
-      await machines.restore(saved.sort((one, other) => Number(other.zxid - one.zxid))[0]?.file)
-      assert.equal(await machines.carryOn(), 11_111)
-    })
+  it(`rolls back to ${lastRelease} through a snapshot, without losing a write`, async () => {
+    await using machines = new Machines(await freePorts(3))
+    await machines.start()
+    await machines.add(110)
+    await machines.stop()
+    const [command = ''] = blocksOf('docs/operations/upgrading.md', 'If the level is too high', 'sh')
+    const saved: { file: string; zxid: bigint }[] = []
+    for (const index of [0, 1, 2]) {
+      const file = `/backup/rollback-${index}.snapshot`
+      const output = await machines.run(command.replace('/backup/rollback.snapshot', file), index)
+      const [, epoch = '', counter = ''] = /zxid (\d+)\.(\d+)/.exec(output) ?? assert.fail(output)
+      saved.push({ file, zxid: (BigInt(epoch) << 32n) + BigInt(counter) })
+    }
+    Object.assign(machines, { release: await released(lastRelease), releaseName: lastRelease })
+    await machines.restore(saved.sort((one, other) => Number(other.zxid - one.zxid))[0]?.file)
+    assert.equal(await machines.carryOn(), 11_111)
+  })
 })

@@ -39,7 +39,7 @@ describe('a member of the current release', () => {
     }
   })
 
-  for (const release of ['0.1.0', '0.2.0-alpha.2', '0.2.0'])
+  for (const release of ['0.1.0', '0.2.0-alpha.2', '0.2.0', '0.9.0'])
     it(`rejects peers that run release ${release}, but can read data that was stored by that release`, async () => {
       await using world = new World()
       const earlier = await released(release)
@@ -56,7 +56,7 @@ describe('a member of the current release', () => {
       await before[0]?.create('/kept', new Uint8Array([7]))
       await Promise.all(before.map((coord) => coord.close()))
 
-      const refused = /incompatible releases: .*upgrade in steps, or stop all members first/
+      const refused = /incompatible releases: .*upgrade all members to 0\.13\.0 first, or stop all members/
       const warnings: string[] = []
       const first = current.joinEnsemble({
         ...options[0],

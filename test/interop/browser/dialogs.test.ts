@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
 import { operatorPage } from '../../../adapters/operator/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { installed, released } from '../../released/build.ts'
+import { installed, lastRelease, released } from '../../released/build.ts'
 import { listenOn } from '../../support/loopback.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
@@ -80,7 +80,7 @@ describe("the dashboard's dialogs", () => {
     await until('the job has failed', async () => (await jobs.job('ann').status())?.state === 'failed')
   }
 
-  for (const release of [undefined, '0.12.0'])
+  for (const release of [undefined, lastRelease])
     describe(`on a ${release ?? 'current'} member`, () => {
       it('do not free a successor that has acquired the lock since the dialog was opened', async () => {
         await using stage = await start(release)
@@ -104,9 +104,7 @@ describe("the dashboard's dialogs", () => {
           if (isReplaced) await leases.shift()?.release()
           const successor = isReplaced ? await semaphore.acquire() : undefined
           await page.confirm(`twelve-${isReplaced}`)
-          // An older member can free only all holders or none.
-          const expected = isReplaced && release !== undefined ? 11 : 0
-          assert.deepEqual([leases.filter(({ held }) => held).length, successor?.held ?? false], [expected, isReplaced])
+          assert.deepEqual([leases.filter(({ held }) => held).length, successor?.held ?? false], [0, isReplaced])
         })
 
       for (const hasNewer of [false, true])
@@ -117,19 +115,15 @@ describe("the dashboard's dialogs", () => {
           const page = await stage.visit('jobs/renewals')
           assert.deepEqual(await page.openDialog('RetryCancel'), ['Close', 'Cancel'])
           if (hasNewer) await jobs.submit('february', { id: 'ann', delayMs: 3_600_000 })
-          const isRefused = hasNewer && release !== undefined
-          assert.match(
-            await page.confirm(`failed-${hasNewer}`),
-            isRefused ? /a newer job has this id/ : /1 job cancelled/,
-          )
+          assert.match(await page.confirm(`failed-${hasNewer}`), /1 job cancelled/)
           const { failed, waiting } = await jobs.counts()
-          assert.deepEqual([failed, waiting], [Number(isRefused), Number(hasNewer)])
+          assert.deepEqual([failed, waiting], [0, Number(hasNewer)])
         })
     })
 
   for (const isReplaced of [false, true])
-    it(`free ${isReplaced ? 'no successor' : 'the holder'} if the request reaches a dashboard of 0.12.0`, async () => {
-      await using stage = await start('0.12.0', true)
+    it(`free ${isReplaced ? 'no successor' : 'the holder'} if the request reaches a dashboard of the last release`, async () => {
+      await using stage = await start(lastRelease, true)
       let lock = await stage.coord.lock('/ledger')
       const page = await stage.visit('locks')
       await page.openDialog('/ledger')

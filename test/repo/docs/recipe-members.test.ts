@@ -22,7 +22,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
   configuration: {
     functions: 'cache treeCache',
     handles: { Cache: 'cache', TreeCache: 'tree' },
-    data: 'Audience CacheChange CacheOptions PublishOptions Revision',
+    data: 'CacheChange CacheOptions PublishOptions Revision RollOutAudience',
   },
   counters: {
     functions: 'counter names',

@@ -21,7 +21,7 @@ function checkOrder(earlier: Acquisition, later: Acquisition): void {
     return
   }
   assert.ok(earlier.isOver, 'a waiter was overtaken')
-  const mustPrecede = earlier.actor.isUntagged || earlier.permits !== later.permits || later.permits === 1
+  const mustPrecede = earlier.permits !== later.permits || later.permits === 1
   if (mustPrecede && earlier.lease) assert.ok(earlier.lease.token < later.lease.token, 'tokens are out of order')
 }
 

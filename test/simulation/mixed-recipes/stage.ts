@@ -11,8 +11,6 @@ export interface Actor {
   readonly session: Coord<unknown> | Session<unknown>
   readonly recipes: typeof current
   readonly isOld: boolean
-  /** Whether its waiters' names lack their permits, so that no caller may pass them. */
-  readonly isUntagged: boolean
 }
 
 export interface Stage {
@@ -34,9 +32,8 @@ export async function startStage(seed: number): Promise<Stage> {
   const below = (limit: number): number => random.between(0, limit - 1)
   const pick = <T>(list: readonly T[]): T => list[below(list.length)] as T
   // Release 0.8.0 is the last whose callers always queue.
-  const release = seed % 2 === 0 ? '0.8.0' : lastRelease
-  const previous = await releasedRecipes(release)
-  const members = below(4) === 0 ? await releasedTesting(release) : { createTestEnsemble }
+  const previous = await releasedRecipes(lastRelease)
+  const members = below(4) === 0 ? await releasedTesting(lastRelease) : { createTestEnsemble }
   const ensemble = await members.createTestEnsemble({
     size: 3,
     seed,
@@ -47,7 +44,7 @@ export async function startStage(seed: number): Promise<Stage> {
   const oldCount = pick([0, 1, 1, 2])
   const actors = [...coords, await ensemble.until(pick(coords).openSession())].map((session, id) => {
     const isOld = id < oldCount
-    return { id, session, isOld, isUntagged: isOld && release === '0.8.0', recipes: isOld ? previous : current }
+    return { id, session, isOld, recipes: isOld ? previous : current }
   })
   const problems = new Set<string>()
   return {

@@ -22,13 +22,8 @@ async function turns(): Promise<void> {
 }
 
 describe("a session's negotiated feature level", () => {
-  for (const [level, inOutage] of [
-    [0, 0],
-    [3, undefined],
-    [4, 4],
-    [featureLevel, featureLevel],
-  ] as const)
-    it(`is unknown before connecting, ${level} while connected, and ${inOutage ?? 'unknown'} during an outage`, async () => {
+  for (const level of [0, featureLevel])
+    it(`is unknown before connecting, and ${level} while connected and during an outage`, async () => {
       const link = { level }
       const { session, deliver } = linkedSession(undefined, link)
       const seen = [session.level]
@@ -39,7 +34,7 @@ describe("a session's negotiated feature level", () => {
       seen.push(session.level)
       deliver(stateItem('suspended'))
       await turns()
-      assert.deepEqual([...seen, session.level], [undefined, level, inOutage])
+      assert.deepEqual([...seen, session.level], [undefined, level, level])
     })
 
   for (const name of ['take', 'submit'] as const)

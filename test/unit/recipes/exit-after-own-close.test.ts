@@ -16,8 +16,8 @@ const queues = {
     submit: (value: number) => client.jobs('mails').submit(value),
     work: (fn: (value: unknown) => unknown) => client.jobs('mails').work(fn, { attempts: 1, capacity: 2 }),
   }),
-  'job of the fallback master': (client: Coord) => {
-    const mails = jobsWith(client, { level: 3 })
+  'job of the elected master': (client: Coord) => {
+    const mails = jobsWith(client, { level: 0 })
     return {
       submit: (value: number) => mails.submit(value),
       work: (fn: (value: unknown) => unknown) => mails.work(fn, { attempts: 1, capacity: 2 }),

@@ -1,8 +1,10 @@
 /** A test client that sends raw protocol messages over an in-memory connection, so it can violate any rule. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/coord/coord.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import type { CallResult } from '../../../lib/ports/session-link.ts'
 import type { Connection, ConnectionHandlers } from '../../../lib/ports/transport.ts'
+import { Reassembly } from '../../../lib/remote/protocol/fragments.ts'
 import { frameChannel } from '../../../lib/remote/protocol/frame-channel.ts'
 import type { ItemFrame, MemberMessage } from '../../../lib/remote/protocol/protocol.ts'
 import { valueFromBytes, valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
@@ -51,7 +53,8 @@ export class HandClient {
 
   greet(opening: object = {}, hello: object = {}): void {
     const known = { timeoutMs: 10_000, requestTimeoutMs: 10_000, answeredThrough: 0, ...opening }
-    this.send({ kind: 'hello', version: 1, link, nextLink: link, opening: known, received: 0, sentAt: 1, ...hello })
+    const names = { kind: 'hello', version: 1, level: featureLevel, link, nextLink: link }
+    this.send({ ...names, opening: known, received: 0, sentAt: 1, ...hello })
   }
 
   /** Sends a call with the next sequence number, and returns that number. */
@@ -75,7 +78,9 @@ export class HandClient {
   }
 
   resultOf(id: number): CallResult | undefined {
-    const reply = this.#items.find((item) => item.kind === 'reply' && item.id === id)
+    const reassembly = new Reassembly()
+    const items = this.#items.flatMap((item) => (item.kind === 'fragment' ? (reassembly.add(item) ?? []) : item))
+    const reply = items.find((item) => item.kind === 'reply' && item.id === id)
     return reply?.kind === 'reply' ? reply.result : undefined
   }
 
@@ -85,8 +90,15 @@ export class HandClient {
       const result = this.resultOf(id)
       if (result !== undefined) return result.type === 'error' ? result.code : result.type
       assert.equal(this.ended, undefined)
+      if (this.#isAmidReply) this.acknowledge()
       await time.advance(1)
     }
+  }
+
+  /** Whether only some fragments of a reply have arrived. */
+  get #isAmidReply(): boolean {
+    const last = this.#items.at(-1)
+    return last?.kind === 'fragment' && !last.isLast
   }
 
   get #items(): ItemFrame['items'] {

@@ -37,7 +37,7 @@ describe('the host process of a member that several processes share', () => {
     const client = visitorOf(ensemble, reception)
     const link = 'ab'.repeat(16)
     const opening = { timeoutMs: 10_000, requestTimeoutMs: 10_000, answeredThrough: 0 }
-    const hello = { kind: 'hello', version: 1, link, nextLink: link, opening, received: 0, sentAt: 1 }
+    const hello = { kind: 'hello', version: 1, level: 12, link, nextLink: link, opening, received: 0, sentAt: 1 }
     client.sendBytes(withDeepField({ ...hello, level: featureLevel }))
     await ensemble.advance(10)
     const calls = [{ kind: 'sync', id: 1 }]
@@ -101,14 +101,14 @@ describe('the host process of a member that several processes share', () => {
     server.close()
   })
 
-  test('rejects a process that is more than one release behind, even if that process could open the store', async (ensemble) => {
+  test('rejects a process below the oldest compatible level, even if that process could open the store', async (ensemble) => {
     const reception = receptionOf(ensemble, undefined, 3)
     const [session, viewer, current] = [1, 2, 3].map(() => visitorOf(ensemble, reception)) as [
       HandClient,
       HandClient,
       HandClient,
     ]
-    session.greet()
+    session.greet({}, { level: oldestCompatibleLevel - 1, requestsRedaction: true })
     viewer.send({ kind: 'look' })
     current.send({ kind: 'look', level: oldestCompatibleLevel })
     await ensemble.advance(10)

@@ -53,7 +53,7 @@ describe('the session lease in shared memory', () => {
     const opening = { timeoutMs: 4_000, requestTimeoutMs: 1_000 }
     const names = { link: '0'.repeat(32), nextLink: '1'.repeat(32) }
     handlers?.message({ kind: 'lease', memory })
-    handlers?.message({ kind: 'hello', version: protocolVersion, ...names, opening, received: 0, sentAt: 0 })
+    handlers?.message({ kind: 'hello', version: protocolVersion, level: 12, ...names, opening, received: 0, sentAt: 0 })
     await new Promise((resolve) => setImmediate(resolve))
     stallMs = 300
     deliver({ kind: 'state', state: 'connected', reason: '', seen: 0n as never })

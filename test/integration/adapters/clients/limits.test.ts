@@ -76,7 +76,15 @@ describe('serveClients with resource limits', () => {
     await using coord = await joinEnsemble()
     await using server = await serveClients(coord, { port: 0, authenticate: () => ({ access: 'read' }) })
     const memory = memoryOf(coord.hosting.door)
-    const hello = { kind: 'hello', version: 1, link: '0'.repeat(32), nextLink: '1'.repeat(32), received: 0, sentAt: 1 }
+    const hello = {
+      kind: 'hello',
+      version: 1,
+      level: 12,
+      link: '0'.repeat(32),
+      nextLink: '1'.repeat(32),
+      received: 0,
+      sentAt: 1,
+    }
     const opening = { timeoutMs: 60_000, requestTimeoutMs: 10_000, answeredThrough: 0 }
     const part = Buffer.alloc(5_000_000)
     let ended = 0

@@ -293,20 +293,20 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'the feature level rises only once every member supports it, and older members are then rejected',
     play() {
-      const specs = durable(3, 1).map((spec) => ({ ...spec, features: spec.name === 'c' ? 1 : 2 }))
+      const specs = durable(3, 1).map((spec) => ({ ...spec, features: spec.name === 'c' ? 11 : 12 }))
       const world = worldOf(specs)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       startFounders(world, 3)
       const level = (): number | undefined => a.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
-      assert.equal(level(), 1)
+      assert.equal(level(), 11)
       c.crash()
-      Object.assign(c.spec, { features: 2 })
+      Object.assign(c.spec, { features: 12 })
       c.start()
-      assert.ok(world.runFor(10_000, () => level() === 2))
+      assert.ok(world.runFor(10_000, () => level() === 12))
       // A member with the previous version is rejected with an explanation.
       const late = world.member('d')
-      Object.assign(late.spec, { features: 1 })
+      Object.assign(late.spec, { features: 11 })
       late.start()
       assert.ok(world.runFor(10_000, () => late.refusals.includes('COORD_PROTOCOL')))
       writeAt(world, b)
@@ -316,13 +316,13 @@ export const configuration: readonly Scenario[] = [
     title: 'the feature level does not rise while a voter with the old version is down during a rolling upgrade',
     play() {
       for (const down of [0, 1, 2]) {
-        const [world] = serving(durable(3).map((spec) => ({ ...spec, features: 1 })))
+        const [world] = serving(durable(3).map((spec) => ({ ...spec, features: 11 })))
         const away = world.members[down] as SimMember
         const rest = others(world, away)
         away.crash()
         for (const member of rest) {
           member.crash()
-          Object.assign(member.spec, { features: 2 })
+          Object.assign(member.spec, { features: 12 })
           member.start()
           assert.ok(world.runFor(10_000, () => world.isServing(rest)))
         }
@@ -339,13 +339,13 @@ export const configuration: readonly Scenario[] = [
     play() {
       const specs = durable(3).map((spec) => ({
         ...spec,
-        sharedFeatureLevel: spec.name === 'c' ? 3 : undefined,
+        sharedFeatureLevel: spec.name === 'c' ? 11 : undefined,
       }))
       const [world] = serving(specs)
       const c = world.member('c')
       const level = (): number | undefined => c.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
-      assert.equal(level(), 3)
+      assert.equal(level(), 11)
       const { epoch } = c.status ?? {}
       Object.assign(c.spec, { sharedFeatureLevel: undefined })
       assert.ok(world.runFor(10_000, () => level() === featureLevel))
@@ -359,7 +359,7 @@ export const configuration: readonly Scenario[] = [
     play() {
       const specs = durable(1, 1).map((spec) => ({
         ...spec,
-        sharedFeatureLevel: spec.name === 'b' ? 3 : undefined,
+        sharedFeatureLevel: spec.name === 'b' ? 11 : undefined,
       }))
       const world = worldOf(specs)
       const [a, b] = world.members as [SimMember, SimMember]
@@ -376,12 +376,12 @@ export const configuration: readonly Scenario[] = [
     title: 'the feature level waits for observers, so an observer that is upgraded last keeps serving',
     mutants: ['X91'],
     play() {
-      const specs = durable(3, 1).map((spec) => ({ ...spec, features: 1 }))
+      const specs = durable(3, 1).map((spec) => ({ ...spec, features: 11 }))
       const [world] = serving(specs, { seats: 3 })
       const observer = world.member('d')
       for (const member of others(world, observer)) {
         member.crash()
-        Object.assign(member.spec, { features: 2 })
+        Object.assign(member.spec, { features: 12 })
         member.start()
         assert.ok(world.runFor(10_000, () => world.isServing()))
       }
@@ -406,6 +406,41 @@ export const configuration: readonly Scenario[] = [
       }
       assert.ok(world.runFor(10_000, () => world.leader?.peer?.zab.level === oldestCompatibleLevel))
     },
+  },
+  {
+    title: 'the level of old stores with different tails rises, at whichever step the leader crashes',
+    play: forSeeds(60, (seed) => {
+      const [world, first] = serving(
+        durable(3).map((spec) => ({ ...spec, features: 4 })),
+        { seed },
+      )
+      const [early, late] = others(world, first) as [SimMember, SimMember]
+      for (const stopped of [early, late]) {
+        writeAt(world, first, 3)
+        stopped.crash()
+      }
+      submitAt(world, first, 2)
+      world.runFor(50)
+      first.crash()
+      for (const member of world.members) Object.assign(member.spec, { features: undefined })
+      // The third member stays away, so its log is the longest or the shortest.
+      const absent = seed % 2 === 0 ? first : early
+      for (const member of others(world, absent)) member.start()
+      const leading = () => world.running.find(({ peer }) => peer?.zab.role.name === 'leading')
+      assert.ok(world.runFor(10_000, () => leading() !== undefined))
+      const leader = leading() as SimMember
+      leader.crashAfterSteps = 1 + Math.floor(seed / 2)
+      const servesEarly = () => world.running.some(({ status, peer }) => status?.serving && (peer?.zab.level ?? 0) < 11)
+      assert.ok(world.runFor(20_000, () => servesEarly() || !world.running.includes(leader)))
+      assert.equal(servesEarly(), false)
+      leader.start()
+      assert.ok(world.runFor(20_000, () => servesEarly() || world.isServing()))
+      for (const { peer } of world.running) assert.equal(peer?.zab.level, oldestCompatibleLevel)
+      absent.start()
+      assert.ok(world.runFor(20_000, () => world.members.every(({ peer }) => peer?.zab.level === featureLevel)))
+      writeAt(world, absent)
+      settle(world)
+    }),
   },
   {
     origin: 'found by the seeded world',

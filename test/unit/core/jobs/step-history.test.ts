@@ -308,3 +308,23 @@ describe('submitting a child job', () => {
     assert.equal(recordIn(queue.state.tree.find(`${root}/steps/x@${key}/2`)?.data)['kind'], 'result')
   })
 })
+
+describe('an ephemeral node in the place of the histories', () => {
+  // The logs of level 9 must replay as they did, which deletes the first child's history.
+  for (const [level, kept] of [
+    [9, 'b,x'],
+    [10, 'a,b,x'],
+  ] as const)
+    it(`leaves the histories of the jobs ${kept} at level ${level}`, () => {
+      const queue = new Queue().register()
+      queue.level = level
+      queue.do(create(`${root}/steps`, { mode: 'ephemeral' }))
+      const add = ['a', 'b'].map((name) => {
+        const parent = { root, job: 'x', step: name, worker: 'w', token: `${queue.token('x')}`, position: 0 }
+        return { name, data: line({ parent, key: name.repeat(32) }), replaces: false, keptMs: 0 }
+      })
+      assert.deepEqual(queue.jobs({ add }), ['new', 'new'])
+      const histories = queue.state.tree.existing(`${root}/steps`).childNames()
+      assert.equal(histories.map((name) => name[0]).join(), kept)
+    })
+})

@@ -103,18 +103,12 @@ describe("one client's concurrent calls on a path that does not exist yet @slow"
       assert.deepEqual(seen, order)
     })
 
-  // At the level of 0.9.0, the first call has its lock after one round trip of 10 ms.
+  // The first call has its lock after one round trip of 10 ms.
   for (const aborted of [0, 1])
-    for (const [compatibleWith, abortMs] of [
-      ['0.8.0', 2],
-      ['0.8.0', 12],
-      ['0.8.0', 22],
-      ['0.9.0', 2],
-      ['0.9.0', 8],
-    ] as const)
-      it(`keep their order if call ${aborted} is aborted after ${abortMs} ms, at the level of ${compatibleWith}`, async () => {
+    for (const abortMs of [2, 8])
+      it(`keep their order if call ${aborted} is aborted after ${abortMs} ms`, async () => {
         const network = { delayMs: { min: 5, max: 5 } }
-        await using ensemble = new Replicas({ network, join: { compatibleWith }, inner: deploymentMode })
+        await using ensemble = new Replicas({ network, inner: deploymentMode })
         const [, { coord }] = await ensemble.three()
         const controller = new AbortController()
         const seen: number[] = []

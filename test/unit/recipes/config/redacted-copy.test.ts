@@ -1,11 +1,11 @@
-/** Clients of every release use the root of a configuration beside a key that they may not read. */
+/** Clients of this and the last release use the root of a configuration beside a key that they may not read. */
 
 import assert from 'node:assert/strict'
 import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
 import { redactedKeysMax } from '../../../../lib/core/config/redacted-copy.ts'
 import { type Client, type Coord, digestId, joinEnsemble, type TreeCache } from '../../../../lib/index.ts'
-import { releasedWithClients, releasesSince } from '../../../released/build.ts'
+import { lastRelease, releasedWithClients } from '../../../released/build.ts'
 import { codeOf } from '../../../support/outcomes.ts'
 import { until } from '../../../support/until.ts'
 
@@ -15,14 +15,12 @@ const options = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
 const [revision, rollOut] = ['/c/.history/r-0000000000', '/c/.rollout']
 const [everyone, canary] = [{ percent: 100 }, { member: 'canary' }]
 
-for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
+for (const release of [lastRelease, 'current'])
   describe(`a ${release} client that may not read one key of a configuration @slow`, () => {
     let coord: Coord<unknown>
     let server: Awaited<ReturnType<typeof serveClients>>
     let tree: TreeCache<unknown>
     let guest: Client<unknown>
-    /** Publishing and rolling back cancel a rollout since 0.3.0. */
-    const cancels = !release.startsWith('0.2.')
     const clients: Client<unknown>[] = []
 
     async function clientOf(version: string, user: string): Promise<Client<unknown>> {
@@ -57,10 +55,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
 
     /** Returns all that the guest can learn of a node, or the error's code. */
     function textAt(path: string): Promise<string> {
-      const read = [...releasesSince('0.9.0'), 'current'].includes(release)
-        ? guest.getRedacted(path)
-        : guest.getData(path)
-      return read.then(
+      return guest.getRedacted(path).then(
         ({ data }) => JSON.stringify(data),
         ({ code }) => code,
       )
@@ -79,7 +74,7 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
           ['key', ''],
         )
         await cache.rollback(1)
-        assert.deepEqual(await values(), [1, cancels ? 2 : 3])
+        assert.deepEqual(await values(), [1, 2])
       })
 
     it('publishes if the acl option admits it, which still keeps others out', async () => {
@@ -96,10 +91,9 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
     it('follows a rollout of the root and that key, and cancels it by publishing', async () => {
       const cache = await guest.cache('/c', canary)
       await tree.rollOut({ '': 2, key: 2 }, { percent: 0 })
-      await (await (await clientOf('0.8.0', 'owner')).treeCache('/c')).widenRollOut(everyone)
+      await (await (await clientOf(lastRelease, 'owner')).treeCache('/c')).widenRollOut(everyone)
       await until('the cache has the candidate', () => cache.value === 2)
       await cache.set(3)
-      if (!cancels) await cache.cancelRollOut()
       await until('the cache has the published value', () => cache.value === 3)
       assert.equal((await values())[1], 'secret')
     })
@@ -114,9 +108,9 @@ for (const release of [...releasesSince('0.2.0-alpha.2'), 'current'])
       })
 
     for (const call of ['publish', 'rollOut'])
-      it(`keeps an unrelated rollout after a ${call} by release 0.8.0`, async () => {
+      it(`keeps an unrelated rollout after a ${call} by the last release`, async () => {
         await tree.rollOut({ key: 2 }, everyone)
-        const old = await (await clientOf('0.8.0', 'owner')).treeCache('/c')
+        const old = await (await clientOf(lastRelease, 'owner')).treeCache('/c')
         await (call === 'publish' ? old.publish({ other: 1 }) : old.rollOut({ key: 2 }, everyone))
         await (await guest.cache('/c')).set(2)
         assert.deepEqual(await values(), [2, 2])

@@ -8,20 +8,22 @@ import { VirtualFleet } from '../../remote/fleet.ts'
 
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 
-const testOn = (compatibleWith?: '0.8.0') =>
+const testOn = (usesCompareAndSet = false) =>
   testWith(async () => {
-    const join = { compatibleWith, valueEncoding: 'json' } as const
+    const join = { valueEncoding: 'json' } as const
     const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 25, max: 25 }, join })
     const remote = fleet.connect({ valueEncoding: 'json' })
     await fleet.until(remote.client.sync())
+    // ZooKeeper's servers have level 0.
+    if (usesCompareAndSet) Object.defineProperty(remote.client.session, 'level', { value: 0 })
     const coord = fleet.machine.coord as Coord
     const add = (path: string, amount?: number) => fleet.until(remote.client.counter(path).add(amount))
     return { fleet, remote, coord, add, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
   })
 
-for (const release of [undefined, '0.8.0'] as const)
-  describe(`counter.add at the feature level of ${release ?? 'this release'}`, () => {
-    const test = testOn(release)
+for (const usesCompareAndSet of [false, true])
+  describe(`counter.add ${usesCompareAndSet ? 'with compare-and-set' : 'as one operation'}`, () => {
+    const test = testOn(usesCompareAndSet)
 
     test('writes every sum as a version, at any path', async ({ fleet, coord, add }) => {
       for (const path of ['/top', '/a/b/c', '/a', '/zookeeper/own']) {

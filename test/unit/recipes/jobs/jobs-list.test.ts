@@ -51,7 +51,7 @@ describe('jobs.list() @slow', () => {
     await assert.rejects(mails.list('active' as never), /state must be/)
   })
 
-  for (const [assigner, session] of Object.entries({ dispatcher: {}, 'fallback master': { level: 3 } }))
+  for (const [assigner, session] of Object.entries({ dispatcher: {}, 'elected master': { level: 0 } }))
     it(`lists the start and the worker of a final run that crashed, with the ${assigner}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', seed: 1 })
       const [doomed, survivor] = ensemble.coords

@@ -176,7 +176,7 @@ describe('job queue limit enforcement', () => {
 
   test('rejects a submission when 100,000 jobs are waiting', async (ensemble) => {
     const host = ensemble.coords[0].recipeContext()
-    const session = { level: 3, exists: () => Promise.resolve({ numChildren: 100_000 }) }
+    const session = { level: 0, exists: () => Promise.resolve({ numChildren: 100_000 }) }
     const full = Object.create(host, { session: { value: session } }) as typeof host
     await rejectsWith('COORD_QUOTA_EXCEEDED', new Jobs(full, 'mails').submit(1))
   })

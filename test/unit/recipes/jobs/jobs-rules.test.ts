@@ -1,5 +1,7 @@
 /** Jobs under ACLs and quotas, cancellations and retries, and workers that die. */
+
 import assert from 'node:assert/strict'
+import { featureLevel } from '../../../../lib/core/features.ts'
 import { type Coord, CoordError, CREATOR_ALL_ACL } from '../../../../lib/index.ts'
 import type { JobRun, Jobs, JobWorkOptions } from '../../../../lib/recipes/jobs/jobs.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
@@ -154,13 +156,13 @@ describe('a job queue over its quota @slow', () => {
   })
 })
 
-for (const level of [4, 5])
-  describe(`a job handle (cluster feature level ${level})`, () => {
+for (const level of [0, featureLevel])
+  describe(`a job handle ${level === 0 ? 'with the transactions for ZooKeeper' : 'with job commands'}`, () => {
     const jobsOf = (coord: Coord<unknown>): Jobs<unknown> => jobsWith(coord, { level })
 
     test('tracks the job across retries by another process', async (ensemble, [a, b, operator]) => {
       let runs = 0
-      await ensemble.until(work(jobsOf(a), () => failIfBad(++runs < 3 ? 'bad' : 'good'), { attempts: 1 }))
+      await ensemble.until(work(jobsWith(a, {}), () => failIfBad(++runs < 3 ? 'bad' : 'good'), { attempts: 1 }))
       const job = await ensemble.until(jobsOf(b).submit(1, { id: 'order' }))
       for (let retries = 0; retries < 2; retries += 1) {
         await ensemble.advance(100)
@@ -184,7 +186,7 @@ for (const level of [4, 5])
       await ensemble.advance(100)
       await ensemble.until(jobsOf(operator).pause())
       await ensemble.until(jobsOf(operator).job('order').retry())
-      if (level === 5) await ensemble.until(jobsOf(operator).submit('other', { id: 'order', replace: true }))
+      if (level !== 0) await ensemble.until(jobsOf(operator).submit('other', { id: 'order', replace: true }))
       assert.equal(await ensemble.until(job.tryCancel()), true)
       await ensemble.until(assert.rejects(job.result(), /cancelled/))
       const later = await ensemble.until(jobsOf(operator).submit('later', { id: 'order' }))
@@ -200,7 +202,7 @@ for (const level of [4, 5])
       for (const below of ['checkpoint', 'parts/1']) {
         const job = await ensemble.until(jobsOf(a).submit(1))
         await ensemble.until(a.create(`/jobs/mails/items/${job.id}/${below}`, 1, { parents: true }))
-        if (level === 4 && below.includes('/')) await ensemble.until(rejectsWith('COORD_NOT_EMPTY', job.cancel()))
+        if (level === 0 && below.includes('/')) await ensemble.until(rejectsWith('COORD_NOT_EMPTY', job.cancel()))
         else assert.equal(await ensemble.until(job.tryCancel()), true)
       }
     })

@@ -44,7 +44,7 @@ async function runOne(ensemble: Ensemble, jobs: Jobs<unknown>, value: unknown = 
   await ensemble.until(job.result(), 600_000)
 }
 
-for (const [assigner, session] of Object.entries({ dispatcher: {}, 'fallback master': { level: 3 } }))
+for (const [assigner, session] of Object.entries({ dispatcher: {}, 'elected master': { level: 0 } }))
   describe(`the retry of a job, assigned by the ${assigner}`, () => {
     const queuesOf = (coords: readonly Coord<unknown>[]) => coords.map((coord) => jobsWith(coord, session))
 
@@ -158,15 +158,15 @@ describe('the retry of a protected job', () => {
       assert.ok(Number(times[2]) - Number(times[1]) < 500, times.join())
     })
 
-  test('is not kept by a worker that may not read it, with the fallback master @slow', async (ensemble, [a, b]) => {
-    const jobs = jobsWith(a, { level: 3 })
+  test('is not kept by a worker that may not read it, with the elected master @slow', async (ensemble, [a, b]) => {
+    const jobs = jobsWith(a, { level: 0 })
     const { tried, attempt } = failing(1)
     await work(ensemble, [jobs], attempt)
     const job = await ensemble.until(jobs.submit(1, { id: 'x' }))
     while (tried.length === 0) await ensemble.advance(100)
     await ensemble.until(a.addAuth('digest', 'service:password'))
     await ensemble.until(a.setAcl('/jobs/mails/items/x', CREATOR_ALL_ACL))
-    await work(ensemble, [jobsWith(b, { level: 3 })], () => assert.fail('this worker may not read the job'))
+    await work(ensemble, [jobsWith(b, { level: 0 })], () => assert.fail('this worker may not read the job'))
     await ensemble.until(job.result(), 5000)
     assert.deepEqual(tried, [0, 0])
   })

@@ -22,22 +22,17 @@ describe('an ephemeral node in a job queue', () => {
     assert.equal(await coord.exists(job), undefined)
   })
 
-  for (const [compatibleWith, outcomes] of [
-    [undefined, 'fulfilled,fulfilled,fulfilled'],
-    // The log of that release must replay as it did, which deletes the first child's history.
-    ['0.8.0', 'rejected,fulfilled,fulfilled'],
-  ] as const)
-    it(`gives way to the histories of several child jobs, at the level of ${compatibleWith ?? 'this release'}`, async () => {
-      await using coord = await joinEnsemble({ valueEncoding: 'utf8', sessionTimeoutMs: 60_000, compatibleWith })
-      const jobs = coord.jobs('mails')
-      await jobs.work(async (value, run) => {
-        if (value !== 'parent') return value
-        const children = await Promise.allSettled(['a', 'b', 'c'].map((name) => run.child(name, jobs, name)))
-        return children.map(({ status }) => status).join()
-      })
-      await coord.create('/jobs/mails/steps', undefined, { mode: 'ephemeral' })
-      assert.equal(await (await jobs.submit('parent')).result(), outcomes)
+  it('gives way to the histories of several child jobs', async () => {
+    await using coord = await joinEnsemble({ valueEncoding: 'utf8', sessionTimeoutMs: 60_000 })
+    const jobs = coord.jobs('mails')
+    await jobs.work(async (value, run) => {
+      if (value !== 'parent') return value
+      const children = await Promise.allSettled(['a', 'b', 'c'].map((name) => run.child(name, jobs, name)))
+      return children.map(({ status }) => status).join()
     })
+    await coord.create('/jobs/mails/steps', undefined, { mode: 'ephemeral' })
+    assert.equal(await (await jobs.submit('parent')).result(), 'fulfilled,fulfilled,fulfilled')
+  })
 
   it('does not prevent restoring a backup in which release 0.8.0 gave it descendants', async () => {
     // The ephemeral job `stray` has `run/a/b`.

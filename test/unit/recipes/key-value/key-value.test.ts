@@ -259,19 +259,15 @@ describe('a key-value store', () => {
     await assert.rejects(a.add('k', 0.5), /amount/)
   })
 
-  for (const [level, message] of [
-    [0, /ZooKeeper/],
-    [4, /0\.2\.0.*upgrade/],
-  ] as const)
-    it(`rejects calls with COORD_UNIMPLEMENTED, without sending a request, if the server supports only feature level ${level}`, async () => {
-      const { session, calls, deliver } = linkedSession(undefined, { level })
-      const state = { kind: 'state', reason: 'test', seen: 0n as never } as const
-      deliver({ ...state, state: 'connected' })
-      const store = new KeyValue(session.recipeContext(), 'codes')
-      const local = () => store.get('k', { consistency: 'session' })
-      for (const call of [() => store.add('k'), () => store.get('k'), local, () => store.keys(), () => store.clear()])
-        await assert.rejects(call(), { code: 'COORD_UNIMPLEMENTED', message })
-      assert.deepEqual(calls, [])
-      deliver({ ...state, state: 'closed' })
-    })
+  it('rejects calls with COORD_UNIMPLEMENTED on ZooKeeper, without sending a request', async () => {
+    const { session, calls, deliver } = linkedSession(undefined, { level: 0 })
+    const state = { kind: 'state', reason: 'test', seen: 0n as never } as const
+    deliver({ ...state, state: 'connected' })
+    const store = new KeyValue(session.recipeContext(), 'codes')
+    const local = () => store.get('k', { consistency: 'session' })
+    for (const call of [() => store.add('k'), () => store.get('k'), local, () => store.keys(), () => store.clear()])
+      await assert.rejects(call(), { code: 'COORD_UNIMPLEMENTED', message: /ZooKeeper/ })
+    assert.deepEqual(calls, [])
+    deliver({ ...state, state: 'closed' })
+  })
 })

@@ -4,12 +4,11 @@ import { contextOf } from '../../../../lib/recipes/common/target.ts'
 import { lock } from '../../../../lib/recipes/index.ts'
 import { belowRoot } from '../../../../lib/runtime/sessions/client-root.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
-import { releasedTesting } from '../../../released/build.ts'
-import { VirtualFleet } from '../../remote/fleet.ts'
+import { lastRelease, releasedTesting } from '../../../released/build.ts'
 
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 
-for (const release of [undefined, '0.8.0'])
+for (const release of [undefined, lastRelease])
   describe(`a lock on a new path, on a member of ${release ?? 'this release'}`, () => {
     const start = async () =>
       (release ? await releasedTesting(release) : { createTestEnsemble }).createTestEnsemble({ size: 1 })
@@ -62,13 +61,5 @@ describe('a create with containersAfter', () => {
     await assert.rejects(session.createWithContainers(create.path, undefined, { mode }, containersAfter), noNode)
     await assert.rejects(session.createWithContainers('/zookeeper/quota/a/n', undefined, { mode }, 0), noNode)
     await assert.rejects(session.createWithContainers('/a/n', undefined, {}, 0), noNode)
-  })
-
-  it('is rejected while members of 0.8.0 are allowed', async () => {
-    await using fleet = await VirtualFleet.start({ members: 1, join: { compatibleWith: '0.8.0' } })
-    const { client } = fleet.connect()
-    assert.ok((await fleet.until(client.lock('/orders/1'))).held)
-    const created = contextOf(client).session.createWithContainers('/a/n', undefined, { mode }, 0)
-    await assert.rejects(fleet.until(created), { code: 'COORD_UNIMPLEMENTED' })
   })
 })
