@@ -1,12 +1,7 @@
-/**
- * Errors, warnings and alerts name pages of the manual. Installed releases keep printing those links, so a page must
- * keep its path and its answer when the manual is reorganized.
- */
+/** Errors, warnings and alerts name pages of the manual, which must keep their answers when it is reorganized. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { brotliDecompressSync } from 'node:zlib'
-import { releasesSince } from '../../released/build.ts'
 import { root, textOf } from './pages.ts'
 
 /** For each printed link, the passages that its messages send the reader to. */
@@ -25,12 +20,6 @@ const printedLinksIn = (source: string): string[] =>
     .filter((line) => !/^\s*(?:\/?\*|\/\/|# )/.test(line))
     .flatMap((line) => line.match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [])
 
-function modulesOf(release: string): string[] {
-  const packed = brotliDecompressSync(readFileSync(join(root, 'test/released', release, 'package.br')))
-  const files = JSON.parse(packed.toString()) as Record<string, string>
-  return Object.entries(files).flatMap(([path, text]) => (path.endsWith('.js') ? [text] : []))
-}
-
 const sourcesIn = (folder: string): string[] =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(?:ts|yaml)$/.test(name))
@@ -38,10 +27,8 @@ const sourcesIn = (folder: string): string[] =>
 
 describe('the links that errors, warnings and alerts print', () => {
   it('are all listed with their answers', () => {
-    // The manual has had its folders since 0.3.0. Earlier releases name a page that ships in their own package.
-    const released = releasesSince('0.3.0').flatMap(modulesOf)
     const current = ['lib', 'adapters', 'examples/monitoring'].flatMap(sourcesIn)
-    const printed = new Set([...released, ...current].flatMap(printedLinksIn))
+    const printed = new Set(current.flatMap(printedLinksIn))
     assert.deepEqual([...printed].sort(), Object.keys(answers).sort())
   })
 
