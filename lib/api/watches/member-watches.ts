@@ -6,6 +6,8 @@ import type { WatchEvent, WatchKind, WatchRegistrations } from '../../ports/sess
 
 export const watchKinds: readonly WatchKind[] = ['data', 'exists', 'children', 'persistent', 'persistent-recursive']
 
+export const persistentKinds: readonly WatchKind[] = ['persistent', 'persistent-recursive']
+
 /**
  * The kinds of one-shot watch that observe a node itself rather than its children. On the server, a `data` watch and an
  * `exists` watch on the same path are stored as a single watch.

@@ -180,7 +180,7 @@ describe('an ensemble whose replicas have diverged @slow', () => {
     await ensemble.advance(3000)
     assert.equal(wrong.explain().noLeader, undefined)
     const seen = heard.filter((event) => !event.startsWith('changed'))
-    assert.deepEqual(seen.sort(), ['created /a', 'created /b', 'created /wrong', 'deleted /wrong'])
+    assert.deepEqual(seen.sort(), ['created /a', 'created /b', 'created /wrong', 'deleted /wrong', 'gap /'])
     assert.deepEqual([known.has('/a'), known.has('/b'), known.has('/wrong')], [true, true, false])
   })
 

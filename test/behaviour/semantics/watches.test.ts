@@ -1,6 +1,7 @@
 /** Rules WT-… and WA-1 to WA-13 of README.md: which watches a change fires, and in which order. */
 import assert from 'node:assert/strict'
 import type { AclEntry, Coord } from '../../../lib/index.ts'
+import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { rejectsWith } from '../../integration/sockets/fixture.ts'
 import { Ensemble, Heard, openSession, test } from './fixture.ts'
 
@@ -277,8 +278,9 @@ describe('watches', () => {
     assert.deepEqual(heard.take(), ['suspended', 'connected'])
   })
 
-  it('WA-9: a client restores its one-shot watches after session loss, and each watch fires if it missed a change @slow', async () => {
-    await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 3_000 } })
+  it('WA-9: after session loss and beyond the resume window, each one-shot watch fires if its node differs @slow', async () => {
+    const limits = { session: { ...defaultLimits.session, window: { changes: 4, bytes: 100_000 } } }
+    await using ensemble = await Ensemble.start({ size: 3, limits, join: { sessionTimeoutMs: 3_000 } })
     const { leader, follower } = ensemble
     for (const path of ['/set', '/deleted', '/anew', '/same', '/parent', '/quiet']) await leader.create(path)
     await ensemble.until(follower.sync())
@@ -321,7 +323,7 @@ describe('watches', () => {
     ])
   })
 
-  it('WA-10, differs: a live session loses no events, but persistent watches miss changes while the session is lost @slow', async () => {
+  it('WA-10, differs: a watch loses no events while its member is cut off, even if the session is lost @slow', async () => {
     await using ensemble = await Ensemble.start({ size: 3, join: { sessionTimeoutMs: 30_000 } })
     const { leader, follower } = ensemble
     await follower.addWatch('/n', 'persistent', heard.by('P'))
@@ -342,7 +344,7 @@ describe('watches', () => {
     await ensemble.advance(60_000)
     ensemble.heal()
     await ensemble.advance(10_000)
-    assert.deepEqual(heard.take(), [])
+    assert.deepEqual(heard.take(), ['P changed /n'])
     await leader.setData('/n', '4')
     await ensemble.until(follower.sync())
     assert.deepEqual(heard.take(), ['P changed /n'])
@@ -384,6 +386,10 @@ describe('watches', () => {
       'P created /anew',
       'P deleted /anew',
       'P deleted /gone',
+      'P gap /anew',
+      'P gap /gone',
+      'P gap /parent',
+      'P gap /set',
       'R changed /noise',
       'R changed /parent/d',
       'R changed /set',
@@ -391,6 +397,7 @@ describe('watches', () => {
       'R created /parent/d',
       'R deleted /anew',
       'R deleted /gone',
+      'R gap /',
     ])
   })
 

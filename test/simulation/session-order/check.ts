@@ -46,6 +46,12 @@ export function assertRules(run: Run, tolerated?: RegExp): void {
   assert.ok(results.length > 100, `only ${results.length} calls have settled`)
 }
 
+/** Fails unless a session was lost, and the next one continued its persistent watches without a gap. */
+export function assertReplayed({ logs }: Run): void {
+  const types = new Set(Object.values(logs).flatMap((records) => records.map(({ type }) => type)))
+  assert.deepEqual({ lost: types.has('lost'), gap: types.has('gap') }, { lost: true, gap: false })
+}
+
 /** Fails if a client that ran to the end had a call fail or a watch report a gap. */
 export function assertUndisturbed({ logs }: Run): void {
   const records = Object.values(logs)

@@ -4,13 +4,15 @@
  */
 import { seedsToRun } from '../../support/seeds.ts'
 import { thresholdsOf } from '../../support/thresholds/index.ts'
-import { assertRules, assertUndisturbed } from './check.ts'
+import { assertReplayed, assertRules, assertUndisturbed } from './check.ts'
 import { runVirtual } from './virtual-run.ts'
 import type { Fault } from './workload.ts'
 
 const isFull = process.env['CI_FULL'] === '1'
 const all: readonly Fault[] = ['none', 'burst', 'close', 'kill', 'cut', 'pause', 'expire']
-const faults = isFull ? { embedded: all, remote: all } : ({ embedded: ['kill'], remote: ['close', 'kill'] } as const)
+const faults = isFull
+  ? { embedded: all, remote: all }
+  : ({ embedded: ['kill', 'expire'], remote: ['close', 'kill', 'expire'] } as const)
 
 describe('the guarantees of a session', () => {
   for (const mode of ['embedded', 'remote'] as const)
@@ -23,6 +25,7 @@ describe('the guarantees of a session', () => {
           const run = await runVirtual(mode, { seed, fault, rounds: isFull ? 3 : 1, strictOrder })
           assertRules(run)
           if (isGraceful) assertUndisturbed(run)
+          if (fault === 'expire') assertReplayed(run)
         })
       }
 })

@@ -43,7 +43,6 @@ describe('a session that replaces a lost session', () => {
     })
     await untilLost(second)
     await turn()
-    assert.equal(second.session.watches.seen, at(7))
 
     const third = linkedSession()
     third.session.watches.inherit(second.session.watches)
@@ -55,7 +54,10 @@ describe('a session that replaces a lost session', () => {
     await turn()
     third.deliver(lost(30))
     await untilLost(third)
-    assert.equal(third.session.watches.seen, at(30))
+    const fourth = linkedSession()
+    fourth.session.watches.inherit(third.session.watches)
+    const [last] = resumes(fourth.calls)
+    assert.equal(last?.read.type === 'resumeWatches' && last.read.seen, at(30))
   })
 })
 

@@ -35,3 +35,16 @@ export async function missing(fleet: VirtualFleet, remote: RemoteProcess<string>
   await fleet.advance(50)
   move(fleet, remote)
 }
+
+/** Cuts the client off until it has lost its session, runs `act`, and heals the network. */
+export async function betweenSessions(
+  fleet: VirtualFleet,
+  remote: RemoteProcess<string>,
+  act: () => unknown,
+): Promise<void> {
+  const { session } = remote.client
+  fleet.isolate(remote)
+  while (session.state !== 'lost') await fleet.advance(500)
+  await fleet.until(Promise.resolve(act()))
+  fleet.world.network.heal()
+}

@@ -5,7 +5,7 @@ import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { testWith } from '../../support/with-fixture.ts'
 import type { RemoteOptions, VirtualFleet } from './fleet.ts'
-import { connectMoving, coordOf, missing, otherThan, startFleet, withWindow } from './moves.ts'
+import { betweenSessions, connectMoving, coordOf, missing, otherThan, startFleet, withWindow } from './moves.ts'
 
 const test = testWith(() => startFleet({ limits: withWindow(4) }))
 
@@ -41,7 +41,7 @@ describe('the onGap option of addWatch', () => {
     assert.deepEqual(await settled(), ['/c'])
   })
 
-  test('is called after a move to a member that cannot replay, such as one of release 0.6.0', async (fleet) => {
+  test('is called after a move to a server that cannot replay, such as ZooKeeper', async (fleet) => {
     const misspeak: RemoteOptions['misspeak'] = (frame) => ({
       ...frame,
       calls: frame.calls.map((call) =>
@@ -53,12 +53,14 @@ describe('the onGap option of addWatch', () => {
     assert.deepEqual(await settled(), ['gap'])
   })
 
-  test('is called once the watch is set in the next session', async (fleet) => {
+  test('is called in the next session only if the missed changes exceed the window', async (fleet) => {
     const { remote, create, settled } = await watching(fleet)
-    fleet.world.expireSession(remote.client.session.id)
+    await betweenSessions(fleet, remote, () => create('/a', '/b'))
+    assert.deepEqual(await settled(), ['/a', '/b'])
+    await betweenSessions(fleet, remote, () => create('/1', '/2', '/3', '/4', '/5'))
     assert.deepEqual(await settled(), ['gap'])
-    await fleet.until(create('/a'))
-    assert.deepEqual(await settled(), ['/a'])
+    await fleet.until(create('/c'))
+    assert.deepEqual(await settled(), ['/c'])
   })
 
   test('is called again when the next session can set a watch that its member rejected at first', async (fleet) => {
@@ -96,7 +98,8 @@ describe('the onGap option of addWatch', () => {
     })
 
   test('is not called for a removed watch or a closed namespace', async (fleet) => {
-    const { client } = connectMoving(fleet)
+    const remote = connectMoving(fleet)
+    const { client } = remote
     const called: string[] = []
     const listener = (): void => {}
     const space = client.namespace('/space')
@@ -104,8 +107,9 @@ describe('the onGap option of addWatch', () => {
       await fleet.until(client.addWatch(path, 'persistent', listener, { onGap: () => called.push(path) }))
     await fleet.until(space.addWatch('/', 'persistent', listener, { onGap: () => called.push('/space') }))
     await fleet.until(Promise.all([client.removeWatches('/removed'), space.close()]))
-    fleet.world.expireSession(client.session.id)
-    await fleet.advance(500)
+    const writer = otherThan(fleet, remote)
+    await betweenSessions(fleet, remote, () => Promise.all([1, 2, 3, 4, 5].map((n) => writer.create(`/${n}`))))
+    await fleet.until(client.sync())
     assert.deepEqual(called, ['/kept'])
   })
 

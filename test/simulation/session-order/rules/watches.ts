@@ -7,7 +7,7 @@ import { laterWriteRule } from './calls.ts'
 /** The reply for a missing node does not show when it was read, so the records cannot tell these two faults apart. */
 export const lateReadOrWatchRule = `${laterWriteRule}, or its watch skips the first change`
 
-/** The positions whose events may be lost, because the session was lost or a watch has reported a gap at this line. */
+/** The positions whose events may be lost, because a watch has reported a gap at this line. */
 interface Interruption {
   readonly line: number
   readonly from: number
@@ -26,7 +26,7 @@ class Progress {
       const seen = this.#firstLines.at(-1)?.position ?? 0
       const open = this.#interruptions.findLast(({ to }) => to === Number.POSITIVE_INFINITY)
       if (record.type === 'lost') life += 1
-      if ((record.type === 'lost' || record.type === 'gap') && open === undefined)
+      if (record.type === 'gap' && open === undefined)
         this.#interruptions.push({ line, from: seen, to: Number.POSITIVE_INFINITY })
       const call = record.type === 'result' ? calls[record.call - 1] : undefined
       if (call?.seen === undefined) continue
@@ -105,12 +105,12 @@ function checkPersistent(
 }
 
 function checkOneShot(call: Call, progress: Progress, history: History, report: Report): void {
-  const { events, candidates, result, life } = call
+  const { events, candidates, result } = call
   const [event, second] = events
   if (second !== undefined) report('one-shot watch fires twice', call)
   if (call.hasWatch !== true || candidates === undefined || result === undefined || result.code !== undefined) return
   const changes = candidates.map(({ next }) => next)
-  if (changes.some((next) => next && progress.interruptionAt(next.from)) || (event?.life ?? life) !== life) return
+  if (changes.some((next) => next && progress.interruptionAt(next.from))) return
   const last = changes.at(-1)
   if (event === undefined) {
     if (last !== undefined && progress.lineOf(last.from) !== undefined) report('one-shot watch never fires', call)
