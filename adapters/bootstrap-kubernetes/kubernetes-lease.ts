@@ -62,6 +62,7 @@ const validName = /^(?=.{1,253}$)[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z
  *   listen: { port: 7400, host: process.env.POD_IP },
  *   secret: process.env.COORD_SECRET?.split(','),
  *   bootstrap: kubernetesLease('orders'),
+ *   storage: 'memory',
  * })
  */
 export function kubernetesLease(name: string, options: KubernetesLeaseOptions = {}): BootstrapLease {

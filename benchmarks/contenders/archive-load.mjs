@@ -41,7 +41,9 @@ serveCommands({
     const { postgresArchive, postgresLease } = await import(new URL('dist/adapters/bootstrap-postgres/index.js', root))
     setWarningHandler(() => {})
     const createPool = () => new pg.Pool({ connectionString: url, max: 2 }).on('error', () => {})
-    const archive = hasArchive ? { archive: watchSnapshots(postgresArchive(createPool(), name)) } : {}
+    const archive = hasArchive
+      ? { archive: watchSnapshots(postgresArchive(createPool(), name)) }
+      : { storage: 'memory' }
     const began = performance.now()
     coord = await joinEnsemble({ listen: { port: 0 }, bootstrap: postgresLease(createPool(), name), ...archive })
     delays.enable()

@@ -58,8 +58,7 @@ serveCommands({
 
   async join({ directory, options }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
-    const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
-    coord = await joinEnsemble({ onWaiting: () => {}, storage: directory && new FileStorage(directory), ...options })
+    coord = await joinEnsemble({ onWaiting: () => {}, storage: directory ?? (options?.listen && 'memory'), ...options })
   },
 
   async lead() {

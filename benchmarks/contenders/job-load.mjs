@@ -22,8 +22,7 @@ function oncePerName(make) {
 const systems = {
   async embedded({ options, folder }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
-    const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
-    const storage = folder === undefined ? {} : { storage: new FileStorage(folder) }
+    const storage = options?.share === undefined ? { storage: folder ?? 'memory' } : {}
     const coord = await joinEnsemble({ ...options, ...storage, valueEncoding: 'json', requestTimeoutMs: 60_000 })
     const jobsOf = oncePerName((name) => coord.jobs(name))
     const topic = coord.topic('/messages')

@@ -12,8 +12,7 @@ const value = 'x'.repeat(100)
 const systems = {
   async embedded({ options, folder }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
-    const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
-    const storage = folder === undefined ? {} : { storage: new FileStorage(folder) }
+    const storage = options?.share === undefined ? { storage: folder ?? 'memory' } : {}
     const coord = await joinEnsemble({ ...options, ...storage, valueEncoding: 'utf8', requestTimeoutMs: 60_000 })
     const store = coord.keyValue('bench')
     const local = { consistency: 'session' }

@@ -16,7 +16,8 @@ const systems = {
   async embedded({ options, folder, build = new URL('../..', import.meta.url).href }, onReceived) {
     const { joinEnsemble } = await import(`${build}/dist/lib/index.js`)
     const { FileStorage } = await import(`${build}/dist/adapters/storage-file/index.js`)
-    const storage = folder === undefined ? {} : { storage: new FileStorage(folder) }
+    const inMemory = options?.listen === undefined ? {} : { storage: 'memory' }
+    const storage = folder === undefined ? inMemory : { storage: new FileStorage(folder) }
     const coord = await joinEnsemble({ ...options, ...storage, valueEncoding: 'json' })
     const [store, topic, jobs] = [coord.keyValue('values'), coord.topic('/messages'), coord.jobs('jobs')]
     return {

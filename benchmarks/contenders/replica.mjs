@@ -4,6 +4,7 @@
  */
 import { pathToFileURL } from 'node:url'
 import { serveCommands, sharedClockMs } from './lanes.mjs'
+import { noStorage } from './no-storage.mjs'
 
 const load = (path) => import(new URL(`dist/${path}`, pathToFileURL(`${process.argv[2]}/`)).href)
 const { connect } = await load('adapters/clients/client.js')
@@ -33,7 +34,7 @@ async function follow() {
 
 serveCommands({
   async join({ options, servePort }) {
-    coord = await joinEnsemble({ valueEncoding: 'json', ...options })
+    coord = await joinEnsemble({ valueEncoding: 'json', storage: noStorage, ...options })
     if (servePort !== undefined)
       await serveClients(coord, { port: servePort, authenticate: () => ({ access: 'write' }) })
   },

@@ -13,9 +13,8 @@ import { serveCommands, sharedClockMs } from './lanes.mjs'
 const adapters = {
   async embedded({ options, folder, adapterOptions }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
-    const { FileStorage } = await import('../../dist/adapters/storage-file/index.js')
     const { createAdapter } = await import('../../dist/adapters/socket.io/index.js')
-    const storage = folder === undefined ? {} : { storage: new FileStorage(folder) }
+    const storage = options?.share === undefined ? { storage: folder ?? 'memory' } : {}
     return createAdapter(await joinEnsemble({ ...options, ...storage, requestTimeoutMs: 60_000 }), adapterOptions)
   },
 

@@ -38,7 +38,7 @@ async function shared(): Promise<Placed> {
 }
 
 async function listening(own: { readonly thread?: true } = {}): Promise<Placed> {
-  const coord = await joinEnsemble({ ...options, ...own, listen: { port: 0 } })
+  const coord = await joinEnsemble({ storage: 'memory', ...options, ...own, listen: { port: 0 } })
   return {
     client: coord,
     coord,

@@ -63,8 +63,8 @@ const waiters = (acquire) => async (count) => {
 /** A client with a lock moves to another member. It has missed 8,000 writes, and has one of its own pending. */
 async function move(count) {
   const listen = { host: '127.0.0.1', port: 0 }
-  const first = await startMember({ listen })
-  const second = await startMember({ listen, peers: [first.address] })
+  const first = await startMember({ listen, storage: 'memory' })
+  const second = await startMember({ listen, storage: 'memory', peers: [first.address] })
   const address = await first.call('serve', 0)
   const client = await connect(address, json)
   const lock = await client.lock('/client')

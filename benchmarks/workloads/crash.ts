@@ -56,7 +56,7 @@ async function ours(discovery: Discovery, alone: string, more: object = {}): Pro
   const ports = await freePorts(3)
   const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
   const start = (index: number): Holder => {
-    const options = { name: `m${index}`, listen: { port: ports[index] }, peers, ...more }
+    const options = { name: `m${index}`, listen: { port: ports[index] }, peers, storage: 'memory', ...more }
     const isSeen =
       discovery === 'by a member on the same host' || (discovery === 'by the restarted process' && index === 0)
     return new Holder('embedded', { options }, isSeen ? process.execPath : alone)

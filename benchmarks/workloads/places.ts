@@ -145,7 +145,9 @@ async function loseMember(waitMs: number): Promise<number> {
   const members = ports.map(() => startPlaced())
   await Promise.all(
     members.map((member, index) =>
-      member.ask('join', { options: { name: `bench-${index}`, listen: { port: ports[index] }, peers } }),
+      member.ask('join', {
+        options: { name: `bench-${index}`, listen: { port: ports[index] }, peers, storage: 'memory' },
+      }),
     ),
   )
   const addresses = await Promise.all(members.map((member) => member.ask<string>('serve')))

@@ -34,7 +34,7 @@ for (let turn = 0; turn <= ${warmUpStarts}; turn += 1) {
  */
 const together = `${imports}
 const [port, ...ports] = process.argv.slice(1).map(Number)
-const coord = await joinEnsemble({ listen: { port }, peers: ports.map((each) => 'ws://127.0.0.1:' + each) })
+const coord = await joinEnsemble({ listen: { port }, storage: 'memory', peers: ports.map((each) => 'ws://127.0.0.1:' + each) })
 await coord.create('/first-' + port)
 console.log('written')`
 

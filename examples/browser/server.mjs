@@ -32,6 +32,7 @@ const coord = await joinEnsemble({
   name: `web-${port}`,
   listen: { port: memberPort(port) },
   peers: ports.map((one) => `ws://127.0.0.1:${memberPort(one)}`),
+  storage: `${import.meta.dirname}/data/web-${port}`,
 })
 // Without a quota, any visitor could fill the memory of all members.
 await coord.create('/page').catch((error) => {

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { joinEnsemble } from 'embedded-coord'
 import { createAdapter } from 'embedded-coord/adapters/socket.io'
-import { FileStorage } from 'embedded-coord/adapters/storage-file'
 import { Server } from 'socket.io'
 
 const index = Number(process.env.INDEX ?? 0)
@@ -18,7 +17,7 @@ const coord = await joinEnsemble({
   name: `chat-${index}`,
   listen: { host: '127.0.0.1', port: memberPorts[index] },
   peers: memberPorts.map((port) => `ws://127.0.0.1:${port}`),
-  storage: new FileStorage(`data/chat-${index}`),
+  storage: `${import.meta.dirname}/data/chat-${index}`,
   valueEncoding: 'json',
 })
 await coord.create('/messages').catch(unless('COORD_NODE_EXISTS'))

@@ -2,7 +2,7 @@
  * One process of the fleet: a small HTTP service that embeds a member of the ensemble on its own HTTP server. This is
  * the file to copy from. `run.ts` starts three of them:
  *
- *   NAME=orders-1 PORT=7401 PEERS=ws://127.0.0.1:7401/embedded-coord,… COORD_SECRET=… npx tsx service.ts
+ *   NAME=orders-1 PORT=7401 PEERS=ws://127.0.0.1:7401/embedded-coord,… COORD_SECRET=… COORD_DIR=… npx tsx service.ts
  */
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -34,6 +34,7 @@ const coord = await joinEnsemble({
   peers: requireEnv('PEERS').split(','),
   // The application's server may be publicly reachable, so members authenticate each other with this secret.
   secret: requireEnv('COORD_SECRET'),
+  storage: requireEnv('COORD_DIR'),
   // Bounds the failover time after a process dies. A longer timeout tolerates longer stalls.
   sessionTimeoutMs: 2_000,
   valueEncoding: 'json',

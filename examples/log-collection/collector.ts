@@ -2,7 +2,7 @@
  * One collector: it registers as a worker and reads whichever sources are assigned to it, until they are taken back.
  * Any number of these may run; `run.ts` starts three of them:
  *
- *   NAME=collector-1 PORT=7401 PEERS=ws://127.0.0.1:7401,… COORD_SECRET=… npx tsx collector.ts
+ *   NAME=collector-1 PORT=7401 PEERS=ws://127.0.0.1:7401,… COORD_SECRET=… COORD_DIR=… npx tsx collector.ts
  */
 import { open } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -17,6 +17,7 @@ const coord = await joinEnsemble({
   listen: { port: Number(requireEnv('PORT')) },
   peers: requireEnv('PEERS').split(','),
   secret: requireEnv('COORD_SECRET'),
+  storage: requireEnv('COORD_DIR'),
   sessionTimeoutMs: 2_000,
   valueEncoding: 'json',
   signal: stopping.signal,

@@ -47,6 +47,7 @@ try {
     listen: { port: consolePort },
     peers: PEERS.split(','),
     secret: COORD_SECRET,
+    storage: join(folder, 'coord', 'console'),
     valueEncoding: 'json',
   })
   const collected = coord.namespace<Collected>(collectedPath)
@@ -110,7 +111,7 @@ function start(name: string, port: number): void {
   const withRunner = fileURLToPath(new URL('../fleet/runner/with-runner.ts', import.meta.url))
   const child = spawn(process.execPath, ['--import', 'tsx', '--import', withRunner, file], {
     cwd: fileURLToPath(new URL('../..', import.meta.url)),
-    env: { ...process.env, NAME: name, PORT: `${port}`, PEERS, COORD_SECRET },
+    env: { ...process.env, NAME: name, PORT: `${port}`, PEERS, COORD_SECRET, COORD_DIR: join(folder, 'coord', name) },
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   })
   collectors.set(name, child)

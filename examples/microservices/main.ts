@@ -6,13 +6,20 @@ import { billing } from './billing.ts'
 import { gateway } from './gateway.ts'
 import { orders } from './orders.ts'
 
-const { NAME: name, PORT: port, PEERS: peers, COORD_SECRET: secret } = process.env
-if ((name !== 'gateway' && name !== 'orders' && name !== 'billing') || !port || !peers || !secret)
-  throw new Error('set NAME (gateway, orders or billing), PORT, PEERS and COORD_SECRET')
+const { NAME: name, PORT: port, PEERS: peers, COORD_SECRET: secret, COORD_DIR: storage } = process.env
+if ((name !== 'gateway' && name !== 'orders' && name !== 'billing') || !port || !peers || !secret || !storage)
+  throw new Error('set NAME (gateway, orders or billing), PORT, PEERS, COORD_SECRET and COORD_DIR')
 
 let routes: Routes | undefined
 const server = jsonServer(() => routes).listen(Number(port), '127.0.0.1')
-const coord = await joinEnsemble({ name, listen: { server }, peers: peers.split(','), secret, valueEncoding: 'json' })
+const coord = await joinEnsemble({
+  name,
+  listen: { server },
+  peers: peers.split(','),
+  secret,
+  storage,
+  valueEncoding: 'json',
+})
 
 let registration: Registration | undefined
 

@@ -1,21 +1,8 @@
-/**
- * Builds data loss warnings for ensembles that use the `bootstrap` option. These ensembles keep jobs and queue items in
- * memory only, and lose them if all replicas stop.
- */
-import { nameOf, parentOf } from '../recipes/common/paths.ts'
+/** The warning of the last replica of an ensemble with `bootstrap` and no archive, whose unfinished work is lost. */
 import { isDelayed, isItem } from '../recipes/queues/queue-tree.ts'
 import type { Member } from '../runtime/member.ts'
 
 type Tree = Member['state']['tree']
-
-const volatileWorkText =
-  'with the bootstrap option, jobs and queue items are kept in memory only. They survive rolling deploys, but are lost if all replicas stop at once. If they must survive that, add the archive option, or use peers and storage instead'
-
-/** Returns the warning for a write, or undefined if the write creates no job or queue item. */
-export function submittedWorkText(changes: readonly { type: string; path: string }[]): string | undefined {
-  const isSubmitted = changes.some(({ type, path }) => type === 'created' && workTestOf(parentOf(path))?.(nameOf(path)))
-  return isSubmitted ? volatileWorkText : undefined
-}
 
 /**
  * Returns a predicate that checks by name whether a child of `parent` is a job or a queue item. Returns undefined if

@@ -12,8 +12,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pages, root, textOf } from '../repo/docs/pages.ts'
 import { EmptyFolder } from '../repo/docs/pasted.ts'
-import { documentedOutput, ended, runTogether, type TogetherProgram, withFreePorts } from '../repo/docs/together.ts'
-import { Bundle } from '../support/bundle.ts'
+import {
+  documentedOutput,
+  ended,
+  readmePrograms,
+  runTogether,
+  type TogetherProgram,
+  withFreePorts,
+} from '../repo/docs/together.ts'
+import { Bundle, built } from '../support/bundle.ts'
+import { Children, kill, outputOf } from '../support/children.ts'
+import { until } from '../support/until.ts'
 
 interface Example {
   readonly name: string
@@ -93,6 +102,27 @@ describe('the documentation', () => {
       for (const line of documentedOutput(program)) assert.ok(lines.includes(line), output)
     })
   }
+
+  it("keeps the data of the README's three members when all are killed and restart", async () => {
+    await using children = new Children()
+    const { code, ports } = await withFreePorts(readmePrograms.at(-1)?.code ?? '', 3)
+    const file = empty.paste('readme-restart', code)
+    const COORD_PEERS = ports.map((port) => `ws://127.0.0.1:${port}`).join()
+    const tool = await built('adapters/cli/main.ts')
+    const cli = async (...words: string[]): Promise<string> =>
+      (await ended(start([tool, ...words], root, { COORD_PEERS }))).output
+    const startAll = async (cwd: string): Promise<ChildProcess[]> => {
+      const members = ports.map((port) => children.add(start([file, `m${port}`, `${port}`], cwd)))
+      const outputs = members.map((member) => outputOf(member))
+      await until('all have joined', () => outputs.every((output) => output().includes('has joined')), 40_000)
+      return members
+    }
+    const first = await startAll(dirname(file))
+    assert.equal(await cli('create', '/invoice', '1041'), '/invoice\n')
+    await Promise.all(first.map((member) => kill(member, 'SIGKILL')))
+    await startAll(root)
+    assert.match(await cli('get', '/invoice'), /^1041$/m)
+  })
 })
 
 function start(command: readonly string[], cwd: string, env: Record<string, string> = {}): ChildProcess {

@@ -105,10 +105,7 @@ describe('the tutorial in docs/getting-started.md', () => {
     await cli(6, 1)
     await allPrint(block(6, 'text', 2))
 
-    writeFileSync(join(folder, 'service.mjs'), block(7, 'js'))
     await restartAll()
-    await cli(7)
-    await restartAll()
-    await allPrint(block(7, 'text', 1))
+    await allPrint(block(7, 'text'))
   })
 })

@@ -7,7 +7,7 @@ import { brotliDecompressSync } from 'node:zlib'
 import type { connect } from '../../adapters/clients/client.ts'
 import type * as clients from '../../adapters/clients/index.ts'
 import type { FileStorage } from '../../adapters/storage-file/index.ts'
-import type { joinEnsemble } from '../../lib/index.ts'
+import type { JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import type * as recipes from '../../lib/recipes/index.ts'
 import type * as testing from '../../lib/testing/index.ts'
 
@@ -94,7 +94,13 @@ export function installed(release: string): string {
 
 async function load(release: string, paths: readonly string[]): Promise<object> {
   const files = paths.map((path) => pathToFileURL(join(installed(release), 'dist', path)).href)
-  return Object.assign({}, ...(await Promise.all(files.map((file) => import(file)))))
+  const exported: Partial<Release> = Object.assign({}, ...(await Promise.all(files.map((file) => import(file)))))
+  const { joinEnsemble: original } = exported
+  if (original === undefined || releases.indexOf(release) > releases.indexOf('0.13.0')) return exported
+  // Up to 0.13.0, a member in memory omits the option.
+  const inItsOwnTerms = (options: JoinOptions = {}): unknown =>
+    original(options.storage === 'memory' ? { ...options, storage: undefined } : options)
+  return { ...exported, joinEnsemble: inItsOwnTerms }
 }
 
 const entries = ['lib/index.js', 'adapters/storage-file/index.js']

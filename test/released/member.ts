@@ -36,7 +36,7 @@ const coord = await library.joinEnsemble({
   name,
   listen: { host: '127.0.0.1', port: Number(port) },
   ...(ports === ''
-    ? { bootstrap: fileLease(folder) }
+    ? { bootstrap: fileLease(folder), storage: 'memory' }
     : { peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`), storage: new library.FileStorage(folder) }),
   ...(archive === undefined ? {} : archiveOptions(archive)),
   valueEncoding: 'json',

@@ -47,8 +47,8 @@ async function writeAll(): Promise<void> {
 async function writeLeaseRecord(folder: string): Promise<void> {
   const { joinEnsemble } = await released(release)
   const bootstrap = fileLease(folder)
-  await (await joinEnsemble({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })).close()
-  await using _ = await joinEnsemble({ bootstrap, listen: { port: 0 }, replaceAfterMs: 3000 })
+  await (await joinEnsemble({ bootstrap, storage: 'memory', listen: { port: 0 }, replaceAfterMs: 3000 })).close()
+  await using _ = await joinEnsemble({ bootstrap, storage: 'memory', listen: { port: 0 }, replaceAfterMs: 3000 })
   writeFileSync(join(releaseFolder, 'lease-record.txt'), (await bootstrap.read(new AbortController().signal)) ?? '')
 }
 

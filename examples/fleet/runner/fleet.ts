@@ -2,6 +2,9 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from './free-ports.ts'
@@ -27,11 +30,17 @@ export class Fleet {
       PEERS: ports.map((port) => `ws://127.0.0.1:${port}/embedded-coord`).join(),
       COORD_SECRET: process.env['COORD_SECRET'] ?? randomBytes(32).toString('base64'),
     }
+    const folder = mkdtempSync(join(tmpdir(), 'fleet-'))
+    process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
     const fleet: Fleet = new Fleet(
       names.map(
         (name, index) =>
-          new FleetProcess(program, name, ports[index] as number, env, (ended, how) =>
-            fleet.onUnexpectedEnd(ended, how),
+          new FleetProcess(
+            program,
+            name,
+            ports[index] as number,
+            { ...env, COORD_DIR: join(folder, name) },
+            (ended, how) => fleet.onUnexpectedEnd(ended, how),
           ),
       ),
     )

@@ -1,12 +1,11 @@
 // One of three containers. The member's name, address and peers are derived from the host name, such as orders-1.
 import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
-import { FileStorage } from 'embedded-coord/adapters/storage-file'
 
 const coord = await joinEnsemble({
   ...(await memberFromEnvironment({ size: 3 })),
   secret: process.env.COORD_SECRET,
   memoryBudget: 64 * 2 ** 20, // leaves room for a restart within 512 MiB
-  storage: new FileStorage('/data/coord'),
+  storage: '/data/coord',
 })
 
 coord.singleton('mailer', (term) => {

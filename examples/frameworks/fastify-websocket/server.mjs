@@ -11,6 +11,7 @@ const coordination = plugin(async (app) => {
     listen: { server: app.server },
     peers: process.env.PEERS?.split(','), // the founders: the same list in all processes
     secret: process.env.COORD_SECRET,
+    storage: process.env.COORD_DIR, // an absolute directory for each process
     valueEncoding: 'json',
     waitFor: 'start',
   })

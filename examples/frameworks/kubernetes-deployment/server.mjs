@@ -14,7 +14,14 @@ const memoryBudget = 64 * 2 ** 20 // leaves room for a snapshot within 512 MiB
 const coord = await joinEnsemble(
   standalone
     ? {}
-    : { listen: { port: 7400, host }, secret, bootstrap: kubernetesLease('orders'), memoryBudget, waitFor: 'start' },
+    : {
+        listen: { port: 7400, host },
+        secret,
+        bootstrap: kubernetesLease('orders'),
+        storage: 'memory',
+        memoryBudget,
+        waitFor: 'start',
+      },
 )
 
 const { live, ready } = health(coord)

@@ -1,8 +1,10 @@
 // The member's name, port and founders are derived from the instance number and count that PM2 sets.
 import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 
+const member = await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) })
 const coord = await joinEnsemble({
-  ...(await memberFromEnvironment({ port: Number(process.env.COORD_PORT ?? 7400) })),
+  ...member,
+  storage: `${import.meta.dirname}/data/${member.name}`,
   memoryBudget: 64 * 2 ** 20, // leaves room for a restart within the heap limit in ecosystem.config.cjs
 })
 coord.singleton('mailer', (term) => {

@@ -25,6 +25,7 @@ const coord = await joinEnsemble({
   // To rotate the secret, deploy with COORD_SECRET=old,new and then with COORD_SECRET=new.
   secret: secrets?.split(','),
   bootstrap: postgresLease(pool, 'orders'),
+  storage: 'memory',
   // Leaves room for a snapshot in a container of 512 MiB, started with --max-old-space-size=256.
   memoryBudget: 64 * 2 ** 20,
 })

@@ -1,7 +1,7 @@
 import { joinEnsemble } from 'embedded-coord'
 
 async function main() {
-  const coord = await joinEnsemble({ listen: { port: 0 } })
+  const coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
   console.log(`joined as ${coord.member.address}`)
   await coord.close()
 }

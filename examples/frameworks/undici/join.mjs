@@ -1,5 +1,4 @@
 import { joinEnsemble } from 'embedded-coord'
-import { FileStorage } from 'embedded-coord/adapters/storage-file'
 
 /** Joins the ensemble. The three servers are its founders, and the caller is an observer on any other port. */
 export function join(role) {
@@ -8,7 +7,7 @@ export function join(role) {
     name: `member-${port}`,
     listen: { port },
     peers: process.env.PEERS.split(','),
-    storage: new FileStorage(`data-${port}`),
+    storage: `${import.meta.dirname}/data-${port}`,
     role,
   })
 }

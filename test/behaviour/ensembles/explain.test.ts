@@ -30,11 +30,19 @@ describe('explain() @slow', () => {
   it('reports "noQuorum" on a new member that joins while too few voters are running', async () => {
     const ports = await freePorts(3)
     const peers = ports.map(addressAt)
-    const founders = await Promise.all(ports.map((port) => joinEnsemble({ listen: { port }, peers })))
+    const founders = await Promise.all(
+      ports.map((port) => joinEnsemble({ listen: { port }, storage: 'memory', peers })),
+    )
     await using _survivor = founders[0]
     await Promise.all(founders.slice(1).map((coord) => coord.close({ timeoutMs: 0 })))
     await until('the quorum is lost', () => founders[0]?.explain().noLeader === 'noQuorum')
-    await using newcomer = await joinEnsemble({ listen: { port: 0 }, peers, waitFor: 'start', onWaiting() {} })
+    await using newcomer = await joinEnsemble({
+      listen: { port: 0 },
+      storage: 'memory',
+      peers,
+      waitFor: 'start',
+      onWaiting() {},
+    })
     await until('the new member has found the ensemble', () => newcomer.explain().noLeader !== 'noEnsemble')
     assert.equal(newcomer.explain().noLeader, 'noQuorum')
     assert.match(newcomer.explain().reason, /too few voters are running/)
@@ -120,7 +128,12 @@ describe('explain() @slow', () => {
   it('lists unreachable bootstrap members before the ensemble has formed, and reports "closed" after close()', async () => {
     const ports = await freePorts(2)
     const [port] = ports as [number, number]
-    const coord = await joinEnsemble({ listen: { port }, peers: ports.map(addressAt), waitFor: 'start' })
+    const coord = await joinEnsemble({
+      listen: { port },
+      storage: 'memory',
+      peers: ports.map(addressAt),
+      waitFor: 'start',
+    })
     await until('the dial has failed', () => coord.explain().missing[0]?.failure !== undefined, 60_000)
     const { noLeader, missing, reason } = coord.explain()
     assert.equal(noLeader, 'noEnsemble')

@@ -256,6 +256,7 @@ describe('a mutating CLI command', () => {
     coord = await joinEnsemble({
       name: 'orders-1',
       listen: { port: 0 },
+      storage: 'memory',
       valueEncoding: 'json',
       sessionTimeoutMs: 600_000,
     })

@@ -11,7 +11,13 @@ describe('embedded-coord jobs', () => {
   let coord: Coord<unknown>
 
   beforeEach(async () => {
-    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, secret: 's', valueEncoding: 'json' })
+    coord = await joinEnsemble({
+      name: 'one',
+      listen: { port: 0 },
+      storage: 'memory',
+      secret: 's',
+      valueEncoding: 'json',
+    })
   })
 
   afterEach(() => coord.close())
@@ -59,7 +65,7 @@ describe('embedded-coord jobs', () => {
   for (const valueEncoding of ['json', 'cbor'] as const)
     it(`shows the steps of a suspended job, and resumes the job by sending an event (${valueEncoding} encoding)`, async () => {
       await coord.close()
-      coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, secret: 's', valueEncoding })
+      coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, storage: 'memory', secret: 's', valueEncoding })
       const orders = coord.jobs('orders')
       await orders.work(async (_, run) => {
         await run.step('charge', () => 1)

@@ -9,7 +9,13 @@ describe('the CLI', () => {
   let coord: Coord<unknown>
 
   beforeEach(async () => {
-    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, secret: 's', valueEncoding: 'json' })
+    coord = await joinEnsemble({
+      name: 'one',
+      listen: { port: 0 },
+      storage: 'memory',
+      secret: 's',
+      valueEncoding: 'json',
+    })
   })
 
   afterEach(() => coord.close())

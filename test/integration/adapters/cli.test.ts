@@ -26,7 +26,7 @@ describe('embedded-coord CLI', () => {
   let coord: Coord<string>
 
   before(async () => {
-    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, secret, valueEncoding: 'utf8' })
+    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, storage: 'memory', secret, valueEncoding: 'utf8' })
   })
 
   after(() => coord.close())
@@ -138,7 +138,14 @@ describe('embedded-coord CLI', () => {
     isFull = false
     const [port = 0, other] = await freePorts(2)
     const peers = [port, other].map((one) => `ws://127.0.0.1:${one}`)
-    await using waiting = await joinEnsemble({ name: 'early', listen: { port }, peers, secret, waitFor: 'start' })
+    await using waiting = await joinEnsemble({
+      name: 'early',
+      listen: { port },
+      storage: 'memory',
+      peers,
+      secret,
+      waitFor: 'start',
+    })
     while (waiting.explain().missing.length === 0) await new Promise((resolve) => setTimeout(resolve, 20))
     const asked = { COORD_PEERS: peers.join() }
     assert.match((await cli(['why', 'early'], asked)).out, new RegExp(`127\\.0\\.0\\.1:${other}`))
@@ -355,7 +362,7 @@ describe('embedded-coord CLI', () => {
     assert.deepEqual([denied.code, /COORD_SECRET/.test(denied.error)], [5, true])
     const nobody = await cli(['get', '/'], { COORD_PEERS: `ws://127.0.0.1:${(await freePorts(1))[0]}` })
     assert.deepEqual([nobody.code, /nothing listens at/.test(nobody.error)], [2, true])
-    const secured = await joinEnsemble({ listen: { port: 0 }, tls: memberTls })
+    const secured = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: memberTls })
     const unproven = await cli(['status'], { COORD_PEERS: secured.member.address })
     assert.match(unproven.error, /certificate.*pass --ca, --cert and --key/)
     await secured.close()

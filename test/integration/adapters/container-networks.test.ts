@@ -96,7 +96,7 @@ describe('server certificates', () => {
     })
 
     it('members connect to each other', async () => {
-      const options = { listen: { port: 0, host: '::1' }, tls: tlsOf('ipv6') }
+      const options = { listen: { port: 0, host: '::1' }, storage: 'memory', tls: tlsOf('ipv6') }
       await using first = await joinEnsemble(options)
       await using second = await joinEnsemble({ ...options, peers: [first.member.address] })
       assert.equal(second.member.clusterId, first.member.clusterId)

@@ -251,7 +251,7 @@ describe('idle unauthenticated connections', () => {
     retryAfterStall(500, async () => assert.equal(await staying(port, count, max), max))
 
   it('are capped in number on both the client port and the peer port', async () => {
-    await using coord = await joinEnsemble({ listen: { port: 0 } })
+    await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
     const members = Number(new URL(coord.member.address ?? '').port)
     await assertCapped(members, 80, 64)
     await using served = await serveClients(coord, { port: 0 })

@@ -64,7 +64,6 @@ describe('levelStorage', () => {
       using directory = new TempFolder()
       const db = new ClassicLevel(directory.path)
       assert.equal(levelStorage(db).durable, true)
-      assert.equal(levelStorage(db, { durable: false }).durable, false)
       await db.close()
       assert.equal(levelStorage(new MemoryLevel()).durable, false)
     })

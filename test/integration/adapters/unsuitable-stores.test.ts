@@ -4,36 +4,29 @@ import { MemoryLevel } from 'memory-level'
 import { type Level, levelStorage } from '../../../adapters/storage-level/index.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
-import { createTestEnsemble, memoryStorage } from '../../../lib/testing/index.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { uncaughtDuring } from '../../support/uncaught.ts'
 import { until } from '../../support/until.ts'
 
 describe('a store that a member would not write to', () => {
-  it('causes a warning if its database is on disk', async () => {
-    using warnings = capturedWarnings()
+  it('is rejected if its database is on disk', async () => {
     using folder = new TempFolder()
     const db = new ClassicLevel(folder.path)
-    levelStorage(db.sublevel('coord'), { durable: false })
+    assert.throws(() => levelStorage(db.sublevel('coord'), { durable: false }), /TypeError: with durable: false/)
     await db.close()
-    assert.match(warnings.messages.join(), /writes nothing to the store .* durable: false/)
   })
 
-  it('causes a warning if an unknown database declares no permanence, unless the application decides', () => {
-    using warnings = capturedWarnings()
-    for (const durable of [undefined, false, true])
-      levelStorage({ supports: { permanence: false } } as Level, { durable })
-    assert.deepEqual(
-      warnings.messages.map((message) => message.includes('supports.permanence')),
-      [true],
-    )
+  it('is rejected if an unknown database declares no permanence, unless the application decides', () => {
+    const db = { supports: { permanence: false } } as Level
+    assert.throws(() => levelStorage(db), /TypeError: .*supports\.permanence/)
+    for (const durable of [false, true]) assert.equal(levelStorage(db, { durable }).durable, durable)
   })
 
-  it('causes a warning if a custom adapter omits `durable`', async () => {
-    using warnings = capturedWarnings()
-    await using _coord = await joinEnsemble({ storage: { ...memoryStorage(), durable: undefined as never } })
-    assert.match(warnings.messages.join(), /lacks the property durable/)
+  it('is rejected if a custom adapter omits `durable`', async () => {
+    const storage = { commit: async () => {} } as never
+    await assert.rejects(joinEnsemble({ storage }), /TypeError: a storage adapter needs the property durable/)
   })
 
   it('causes no warning for a MemoryLevel, its sublevels and subclasses, or a test ensemble', async () => {

@@ -33,7 +33,13 @@ describe('a replica with the advertise option', () => {
     const warnings: string[] = []
     const start = async (listenPort: number, advertised: number) => {
       const advertise = `ws://127.0.0.1:${advertised}`
-      const coord = await joinEnsemble({ listen: { port: listenPort }, advertise, bootstrap, waitFor: 'start' })
+      const coord = await joinEnsemble({
+        listen: { port: listenPort },
+        storage: 'memory',
+        advertise,
+        bootstrap,
+        waitFor: 'start',
+      })
       coord.member.on('warning', (message) => warnings.push(message))
       await coord.ready()
       return coord
@@ -64,8 +70,8 @@ describe('a worker-thread member that uses a bootstrap lease', () => {
 
   it('accepts a lease object from the main thread, and marks the lease as closed if it is the last member to shut down', async () => {
     const bootstrap = memoryLease(closed)
-    await using first = await joinEnsemble({ thread: true, listen, bootstrap })
-    await using second = await joinEnsemble({ thread: true, listen, bootstrap })
+    await using first = await joinEnsemble({ thread: true, listen, storage: 'memory', bootstrap })
+    await using second = await joinEnsemble({ thread: true, listen, storage: 'memory', bootstrap })
     assert.deepEqual(second.member.predecessor, predecessor)
     await first.create('/data')
     await first.close({ timeoutMs: 0 })
@@ -86,21 +92,26 @@ describe('a worker-thread member that uses a bootstrap lease', () => {
       reasons.push(reason)
       abort.abort()
     }
-    await assert.rejects(joinEnsemble({ thread: true, listen, bootstrap, onWaiting, signal: abort.signal }))
+    await assert.rejects(
+      joinEnsemble({ thread: true, listen, storage: 'memory', bootstrap, onWaiting, signal: abort.signal }),
+    )
     assert.match(reasons.join(), /cannot access the bootstrap lease \(a test lease\): no/)
   })
 
   it('loads the lease configuration from the module given in the thread option', async () => {
-    await using coord = await joinEnsemble({ thread: moduleWith(16_000), listen })
+    await using coord = await joinEnsemble({ thread: moduleWith(16_000), listen, storage: 'memory' })
     assert.deepEqual(coord.member.predecessor, predecessor)
     assert.equal(coord.session.timeoutMs, 8000)
   })
 
   it('rejects a sessionTimeoutMs that exceeds half of the replaceAfterMs option', async () => {
-    await assert.rejects(joinEnsemble({ thread: moduleWith(20_000), listen, sessionTimeoutMs: 10_001 }), {
-      name: 'RangeError',
-      message: /sessionTimeoutMs \(10001\) must be at most half of replaceAfterMs \(20000\)/,
-    })
+    await assert.rejects(
+      joinEnsemble({ thread: moduleWith(20_000), listen, storage: 'memory', sessionTimeoutMs: 10_001 }),
+      {
+        name: 'RangeError',
+        message: /sessionTimeoutMs \(10001\) must be at most half of replaceAfterMs \(20000\)/,
+      },
+    )
   })
 })
 
@@ -116,14 +127,14 @@ describe('the status command with a bootstrap lease', () => {
 
   it('shows no renewal and no version before the first ensemble starts', async () => {
     const bootstrap = { ...memoryLease(closed), read: async () => undefined, replace: async () => false }
-    await using coord = await joinEnsemble({ listen, bootstrap, waitFor: 'start' })
+    await using coord = await joinEnsemble({ listen, storage: 'memory', bootstrap, waitFor: 'start' })
     const text = await statusOf(coord)
     assert.match(text, /bootstrap lease \(a test lease\): no renewal seen for /)
     assert.doesNotMatch(text, / 0\.1 /)
   })
 
   it('prints when the lease was last renewed and the ID of the previous ensemble', async () => {
-    await using coord = await joinEnsemble({ listen, bootstrap: memoryLease(closed) })
+    await using coord = await joinEnsemble({ listen, storage: 'memory', bootstrap: memoryLease(closed) })
     coord.member.on('warning', () => {})
     const text = await statusOf(coord)
     assert.match(text, /bootstrap lease \(a test lease\): renewed .+ ago; the ensemble is replaced after 30/)

@@ -123,7 +123,12 @@ describe('embedded-coord lock', () => {
     await using children = new Children()
     const other = children.add(startProgram('test/integration/processes/app.ts'))
     other.send({ type: 'join', name: 'b', port: ports[1], peers })
-    await using coord = await joinEnsemble({ name: 'a', peers, listen: { port: ports[0] as number } })
+    await using coord = await joinEnsemble({
+      name: 'a',
+      peers,
+      listen: { port: ports[0] as number },
+      storage: 'memory',
+    })
     await coord.lock(path)
     const waiting = tests.shell(`$lock ${path} --peers ${peers[0]} --wait 12 -- true`)
     await until('the command waits', async () => (await coord.lockStatus(path)).waiting.length > 0)
@@ -379,7 +384,7 @@ describe('embedded-coord lock', () => {
 
     it('terminates the command, even if it is suspended, when the session can no longer be renewed', () =>
       retryAfterStall(250, async (scale) => {
-        await using coord = await joinEnsemble({ listen: { port: 0 } })
+        await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
         const words = `lock ${path} --peers ${coord.member.address} --session-timeout ${5 * scale} --`
         const ending = `trap "echo told" TERM; echo "$$ be""gun"; while :; do sleep 0.1; done`
         const running = tests.shell(`exec $cli ${words} bash -c '${ending}'`)

@@ -59,6 +59,7 @@ describe('a member in a worker thread', () => {
     const optionsOf = (index: number) => ({
       name: `m${index}`,
       listen: { port: ports[index] as number },
+      storage: 'memory',
       peers,
       sessionTimeoutMs: 4_000,
       stallAllowanceMs: 60_000,
@@ -122,7 +123,9 @@ describe('a member in a worker thread', () => {
     const timing = { pingIntervalMs: 250, syncLimitMs: 10_000 }
     const options = { peers, timing, sessionTimeoutMs: 60_000 }
     const coords = await Promise.all(
-      ports.map((port, index) => joinEnsemble({ ...options, name: `m${index}`, listen: { port }, thread: index >= 2 })),
+      ports.map((port, index) =>
+        joinEnsemble({ storage: 'memory', ...options, name: `m${index}`, listen: { port }, thread: index >= 2 }),
+      ),
     )
     const [staying, leaving] = [coords.slice(0, 2), coords.slice(2)]
     try {
@@ -144,7 +147,13 @@ describe('a member in a worker thread', () => {
     const ports = await freePorts(2)
     const options = { peers: ports.map((port) => `ws://127.0.0.1:${port}`), sessionTimeoutMs: 60_000 }
     const join = (index: number) =>
-      joinEnsemble({ ...options, name: `m${index}`, listen: { port: ports[index]! }, thread: index > 0 })
+      joinEnsemble({
+        storage: 'memory',
+        ...options,
+        name: `m${index}`,
+        listen: { port: ports[index]! },
+        thread: index > 0,
+      })
     const [staying, leaving] = await Promise.all([join(0), join(1)])
     try {
       await staying.jobs('scale-down').submit(new Uint8Array())

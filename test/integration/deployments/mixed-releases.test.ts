@@ -127,7 +127,12 @@ for (const [commandsOf, membersOf] of [
     const hosting = membersOf === 'current' ? current : await released(membersOf)
     const command: Command =
       commandsOf === 'current' ? runCurrent : (words, environment) => runReleased(commandsOf, words, environment)
-    await using coord = await hosting.joinEnsemble({ name: 'one', listen: { port: 0 }, valueEncoding: 'utf8' })
+    await using coord = await hosting.joinEnsemble({
+      name: 'one',
+      listen: { port: 0 },
+      storage: 'memory',
+      valueEncoding: 'utf8',
+    })
     const ask = async (...words: string[]): Promise<string> => {
       const { code, out, error } = await command(words, { ...process.env, COORD_PEERS: coord.member.address })
       assert.equal(code, 0, `${words.join(' ')}: ${out}${error}`)

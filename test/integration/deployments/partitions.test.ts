@@ -37,6 +37,7 @@ class Ensemble implements AsyncDisposable {
       const coord = await joinEnsemble({
         name: `member-${index}`,
         transport,
+        storage: 'memory',
         peers,
         timing,
         requestTimeoutMs: 1500,

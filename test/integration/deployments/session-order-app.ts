@@ -39,7 +39,9 @@ const library = release === undefined ? { joinEnsemble, connect, serveClients } 
 const options = { ...session, requestTimeoutMs: 60_000, valueEncoding: 'utf8' } as const
 process.on('disconnect', () => process.exit(1))
 
-const coord = joining && (await library.joinEnsemble({ ...joining, ...options }))
+const coord =
+  joining &&
+  (await library.joinEnsemble({ storage: joining.share === undefined ? 'memory' : undefined, ...joining, ...options }))
 if (coord !== undefined && clientPort !== undefined) await library.serveClients(coord, { port: clientPort })
 const client = coord ?? (await library.connect(urls, options))
 

@@ -84,7 +84,9 @@ describe('a member shared by eight worker processes', () => {
     const ports = await freePorts(3)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     const [own = 0, ...others] = ports
-    const joining = others.map((port) => joinEnsemble({ listen: { port }, peers, valueEncoding: 'json' }))
+    const joining = others.map((port) =>
+      joinEnsemble({ listen: { port }, storage: 'memory', peers, valueEncoding: 'json' }),
+    )
     await withstand(Math.ceil(kills / 5), { listen: { port: own }, peers }, () => joining[0] as Promise<Coord<unknown>>)
     await Promise.all(joining.map(async (coord) => (await coord).close()))
   })

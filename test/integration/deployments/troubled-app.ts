@@ -1,6 +1,5 @@
 /** A member process that serves the dashboard and triggers an incident on request. */
 import { serveOperatorPage } from '../../../adapters/operator/index.ts'
-import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { ownOptions } from './own-options.ts'
 
@@ -10,7 +9,7 @@ const coord = await joinEnsemble({
   sessionTimeoutMs: 20_000,
   valueEncoding: 'json',
   waitFor: 'start',
-  storage: DIRECTORY === undefined ? undefined : new FileStorage(DIRECTORY),
+  storage: DIRECTORY ?? 'memory',
 })
 const { url } = await serveOperatorPage(coord, { port: 0, authorize: () => 'look' })
 

@@ -52,7 +52,7 @@ async function perform(command: Command): Promise<object> {
     // Small log segments, so that the test spans several segments.
     const opened = (path: string): JoinOptions['storage'] =>
       store === 'file' ? new FileStorage(path, { segmentBytes: 0x1_0000 }) : new ClassicLevel(path)
-    const storage = dir === undefined ? undefined : opened(dir)
+    const storage = dir === undefined ? 'memory' : opened(dir)
     coord = await joinEnsemble({
       name,
       listen: { port },

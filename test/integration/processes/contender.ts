@@ -41,7 +41,7 @@ process.once('message', (task: Contending) => {
 })
 
 async function contend({ name, port, peers, sessionTimeoutMs, stay = false, blockMs }: Contending): Promise<void> {
-  const coord = await joinEnsemble({ name, listen: { port }, peers, sessionTimeoutMs })
+  const coord = await joinEnsemble({ name, listen: { port }, storage: 'memory', peers, sessionTimeoutMs })
   tell({ joined: name })
   for (let count = 1; ; count++) {
     const lock = await coord.lock('/lock')

@@ -21,7 +21,7 @@ function started(options: object, text: string): Promise<ChildProcess> {
   return ran(`
     import { FileStorage } from '${storage}'
     const { folder, ...options } = ${JSON.stringify({ sessionTimeoutMs, ...options })}
-    const coord = await joinEnsemble({ ...options, storage: folder && new FileStorage(folder) })
+    const coord = await joinEnsemble({ ...options, storage: folder ?? 'memory' })
     ${text}`)
 }
 
@@ -35,7 +35,7 @@ describe('a killed process', () => {
   it('loses its lock to another process on the same machine before its session times out', async () => {
     const ports = await freePorts(3)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
-    const [first, ...others] = ports.map((port) => ({ listen: { port }, peers }))
+    const [first, ...others] = ports.map((port) => ({ listen: { port }, peers, storage: 'memory' }))
     const [holder, ...coords] = await Promise.all([
       started(first as object, "await coord.lock('/ledger')"),
       ...others.map((options) => joinEnsemble({ ...options, sessionTimeoutMs })),

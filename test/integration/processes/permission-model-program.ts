@@ -7,7 +7,7 @@ import { joinEnsemble } from '../../../lib/index.ts'
 const [mode, value = ''] = process.argv.slice(2)
 try {
   await using coord = await joinEnsemble({
-    ...(mode === 'port' && { listen: { port: Number(value) } }),
+    ...(mode === 'port' && { listen: { port: Number(value) }, storage: 'memory' }),
     ...(mode === 'share' && { share: value }),
     ...(mode === 'storage' && { storage: new FileStorage(value) }),
   })

@@ -29,7 +29,7 @@ process.once('message', (task: Scheduling) => {
 })
 
 async function begin({ name, port, peers, everyMs, sessionTimeoutMs }: Scheduling): Promise<void> {
-  const coord = await joinEnsemble({ name, listen: { port }, peers, sessionTimeoutMs })
+  const coord = await joinEnsemble({ name, listen: { port }, storage: 'memory', peers, sessionTimeoutMs })
   const job = ({ scheduledAt, token }: { scheduledAt: Date; token: bigint }): void =>
     tell({ began: { name, scheduledAt: scheduledAt.getTime(), token: `${token}` } satisfies Began })
   coord.schedule('job', { everyMs }, job, { missed: 'all' })

@@ -22,6 +22,7 @@ const warnings: string[] = []
 setWarningHandler(({ code, message }) => code === 'COORD_WARN_SHARED_ADDRESS' && warnings.push(message))
 const coord = await joinEnsemble({
   listen: { host: '10.9.0.1', port: 7400 },
+  storage: 'memory',
   advertise: 'ws://orders:7400',
   peers: ['ws://orders:7400'],
   secret: 'x'.repeat(32),

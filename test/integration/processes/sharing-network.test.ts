@@ -41,7 +41,7 @@ describe('a shared member in a larger ensemble', () => {
   it('restarts with the same name and address when its host process is killed, and surviving processes keep their locks', async () => {
     const [first = 0, second = 0] = await freePorts(2)
     const peers = [first, second, listen.port].map((port) => `ws://127.0.0.1:${port}`)
-    const others = [first, second].map((port) => joined({ listen: { port }, peers }))
+    const others = [first, second].map((port) => joined({ listen: { port }, peers, storage: 'memory' }))
     const host = await started(share, "await coord.lock('/locks/host')", { listen, peers })
     const [one] = await Promise.all(others)
     const coord = await joined({ share, listen, peers })
@@ -61,7 +61,7 @@ describe('a shared member in a larger ensemble', () => {
   it('remains a voter and emits a warning if one of the processes that share it calls leave() while holding a lock', async () => {
     const ports = await freePorts(2)
     const peers = [...ports, listen.port].map((port) => `ws://127.0.0.1:${port}`)
-    const others = ports.map((port) => joined({ listen: { port }, peers }))
+    const others = ports.map((port) => joined({ listen: { port }, peers, storage: 'memory' }))
     const host = await joined({ share, listen, peers })
     await Promise.all(others)
     const leaver = await joined({ share, listen, peers })

@@ -37,7 +37,7 @@ const connectByName = () => connect('ws://orders-0:' + port)
 await (await connectByName()).close()
 connect('ws://slow-1:' + unused).catch(() => {})
 connectZooKeeper('slow-2:' + unused).catch(() => {})
-await joinEnsemble({ listen: { port: 0 }, peers: { dns: 'slow-3', port: unused }, waitFor: 'start' })
+await joinEnsemble({ listen: { port: 0 }, storage: 'memory', peers: { dns: 'slow-3', port: unused }, waitFor: 'start' })
 await connectByName()
 console.log((await lookup('database')).address)
 `

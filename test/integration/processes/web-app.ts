@@ -24,6 +24,7 @@ const server = createServer((request, response) => {
 const coord = await joinEnsemble({
   name: `app-${port}`,
   listen: { server },
+  storage: 'memory',
   peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`),
   secret: 'for this test only',
   waitFor: 'start',

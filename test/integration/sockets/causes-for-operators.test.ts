@@ -69,9 +69,12 @@ describe('an operator sees', () => {
       throw Object.assign(new Error('Unknown system error 97'), { code: 'ERR_SYSTEM_ERROR' })
     })
     syncBuiltinESMExports()
-    await assert.rejects(joinEnsemble({ listen: { host: '0.0.0.0', port: 0 }, secret: 'x'.repeat(32) }), {
-      code: 'ERR_SYSTEM_ERROR',
-      message: /set advertise, or allow AF_NETLINK/,
-    })
+    await assert.rejects(
+      joinEnsemble({ listen: { host: '0.0.0.0', port: 0 }, storage: 'memory', secret: 'x'.repeat(32) }),
+      {
+        code: 'ERR_SYSTEM_ERROR',
+        message: /set advertise, or allow AF_NETLINK/,
+      },
+    )
   })
 })

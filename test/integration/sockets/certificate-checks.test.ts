@@ -32,7 +32,7 @@ describe('TLS option parsing', () => {
     it(`reports the option name and the cause if tls.${part} cannot be parsed`, async () => {
       for (const [value, cause] of mistakes(String(memberTls[part])))
         await assert.rejects(
-          joinEnsemble({ listen: { port: 0 }, tls: { ...memberTls, [part]: value } }),
+          joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: { ...memberTls, [part]: value } }),
           (error: Error) => {
             assert.match(error.message, new RegExp(`^tls\\.${part} `))
             assert.match(error.message, cause)
@@ -47,7 +47,7 @@ describe('TLS option parsing', () => {
     for (const bundle of [ca + ca, `${ca}\n${ca.slice(0, 200)}`]) {
       const tls = { ...memberTls, ca: bundle }
       const error = /tls\.ca is not a PEM certificate: (two files|it is truncated)/
-      await assert.rejects(joinEnsemble({ listen: { port: 0 }, tls: () => tls }), error)
+      await assert.rejects(joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: () => tls }), error)
       await assert.rejects(serveClients(coord, { port: 0, tls }), error)
       await assert.rejects(serveZooKeeper(coord, { port: 0, tls }), error)
       await assert.rejects(connectZooKeeper('127.0.0.1:1', { tls }), error)
@@ -69,7 +69,7 @@ describe('TLS option parsing', () => {
     const saved = (pem: string | Buffer): Buffer =>
       Buffer.from(`\uFEFF${String(pem)}\n# a comment\n`.replaceAll('\n', '\r\n'))
     const tls = { key: saved(memberTls.key), cert: saved(memberTls.cert), ca: saved(memberTls.ca) }
-    await using coord = await joinEnsemble({ listen: { port: 0 }, tls })
+    await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls })
     assert.equal(coord.state, 'connected')
   })
 })
@@ -116,7 +116,10 @@ describe('certificate validation', () => {
   })
 
   it('rejects an expired certificate at startup, and warns once about a certificate from an untrusted CA', async () => {
-    await assert.rejects(joinEnsemble({ listen: { port: 0 }, tls: issued(0) }), /tls\.cert expired at/)
+    await assert.rejects(
+      joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: issued(0) }),
+      /tls\.cert expired at/,
+    )
     const { certificates, warnings } = loading(strangerTls)
     await certificates.latest()
     await certificates.latest()
@@ -136,7 +139,7 @@ describe('certificate validation', () => {
   for (const thread of [false, true])
     it(`exports the expiry time as a metric${thread ? ' from a member in a thread' : ''}`, async () => {
       const tls = issued(30)
-      await using coord = await joinEnsemble({ listen: { port: 0 }, tls, thread })
+      await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls, thread })
       const metric = metrics.find(({ name }) => name.includes('certificate_expiry'))
       assert.ok(metric?.type === 'gauge')
       const seconds = await until(

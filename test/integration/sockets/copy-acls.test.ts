@@ -11,7 +11,7 @@ for (const direction of ['import', 'export'])
     let copy: (...flags: string[]) => ReturnType<typeof runCli>
 
     beforeEach(async () => {
-      const member = await joinEnsemble({ listen: { port: 0 }, valueEncoding: 'utf8' })
+      const member = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'utf8' })
       const zooKeeper = await joinEnsemble({ valueEncoding: 'utf8' })
       const { port } = await serveZooKeeper(zooKeeper, { port: 0 })
       source = direction === 'export' ? member : zooKeeper

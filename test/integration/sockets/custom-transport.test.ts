@@ -143,7 +143,7 @@ describe('an exposed custom transport without a secret', () => {
 
   it('is refused with an error that does not recommend tls', async () => {
     const transport = wrappedTransport(new MemoryNetwork().transport('a'), { exposed: true })
-    await refusesMisuse(/^(?!.*tls).*set secret/, joinEnsemble({ peers: ['a'], transport }))
+    await refusesMisuse(/^(?!.*tls).*set secret/, joinEnsemble({ peers: ['a'], transport, storage: 'memory' }))
   })
 
   test('warns once if tls is set and a connection has no certificate', async (world) => {

@@ -17,13 +17,13 @@ describe('the public API, given a common beginner mistake,', () => {
   before(async () => {
     ;[taken, free, other] = (await freePorts(3)) as [number, number, number]
     coord = await joinEnsemble({ valueEncoding: 'json' })
-    bytes = await joinEnsemble({ listen: { port: taken } })
+    bytes = await joinEnsemble({ listen: { port: taken }, storage: 'memory' })
   })
   after(() => Promise.all([coord.close(), bytes.close()]))
 
   let joinTimeoutMs: number
   const join = (port: unknown, ...peers: string[]): Promise<unknown> =>
-    joinEnsemble({ listen: { port: odd(port) }, joinTimeoutMs, ...(peers.length > 0 && { peers }) })
+    joinEnsemble({ listen: { port: odd(port) }, joinTimeoutMs, storage: 'memory', ...(peers.length > 0 && { peers }) })
   const job = (): void => {}
 
   const typed: [what: string, call: () => unknown, names: () => RegExp][] = [

@@ -24,6 +24,7 @@ export function founders(ports: readonly number[], options: JoinOptions = {}): J
     name: `member-${index + 1}`,
     listen: { port },
     peers: ports.map(addressAt),
+    storage: 'memory',
     timing: quick,
     ...options,
   }))
@@ -35,8 +36,10 @@ export class World implements AsyncDisposable {
   readonly #folders: TempFolder[] = []
   readonly #deferred: (() => unknown)[] = []
 
-  async join(options?: JoinOptions): Promise<Coord> {
-    const coord = await joinEnsemble(options as undefined)
+  /** A member keeps its data in memory, unless `options` give it a store. */
+  async join(options: JoinOptions = {}): Promise<Coord> {
+    const mayHaveStore = options.storage !== undefined || options.share !== undefined || options.thread instanceof URL
+    const coord = (await joinEnsemble(mayHaveStore ? options : { ...options, storage: 'memory' })) as Coord
     this.#coords.push(coord as Coord<unknown>)
     return coord
   }

@@ -13,6 +13,7 @@ async function three(optionsOf: (address: string, all: readonly string[]) => Joi
   const all = ports.map(addressAt)
   return ports.map((port, index) => ({
     listen: { port },
+    storage: 'memory',
     joinTimeoutMs: 30_000,
     ...optionsOf(all[index] as string, all),
   }))
@@ -43,6 +44,7 @@ describe('joinEnsemble before the ensemble exists', () => {
     const abort = new AbortController()
     const joining = joinEnsemble({
       listen: { port: own },
+      storage: 'memory',
       peers: [addressAt(other)],
       signal: abort.signal,
       onWaiting: (reason) => {

@@ -7,7 +7,7 @@ const [task = '', argument = ''] = process.argv.slice(2)
 
 switch (task) {
   case 'unref': {
-    const coord = await joinEnsemble({ listen: { port: 0 } })
+    const coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
     await coord.create('/a')
     coord.unref()
     console.log('joined')
@@ -51,11 +51,16 @@ switch (task) {
   case 'refused': {
     // The port is in use and the application ignores the error. The failed join must release all of its handles.
     const transport = webSocketTransport({ listen: { port: Number(argument) }, takenWaitMs: 100 })
-    await joinEnsemble({ transport }).catch((error: { code: string }) => console.log(error.code))
+    await joinEnsemble({ transport, storage: 'memory' }).catch((error: { code: string }) => console.log(error.code))
     break
   }
   case 'timeout': {
-    const options = { listen: { port: 0 }, peers: [`ws://127.0.0.1:${argument}`], joinTimeoutMs: 200 }
+    const options = {
+      listen: { port: 0 },
+      storage: 'memory',
+      peers: [`ws://127.0.0.1:${argument}`],
+      joinTimeoutMs: 200,
+    }
     await joinEnsemble(options).catch((error: { code: string }) => console.log(error.code))
     break
   }

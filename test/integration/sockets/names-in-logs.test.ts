@@ -13,7 +13,12 @@ describe('a member’s log messages', () => {
   it('contain no control characters from the names of peers', async () => {
     const peers = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`)
     const joined = peers.map((address, index) =>
-      joinEnsemble({ name: index === 0 ? 'a' : forged, listen: { port: Number(new URL(address).port) }, peers }),
+      joinEnsemble({
+        name: index === 0 ? 'a' : forged,
+        listen: { port: Number(new URL(address).port) },
+        storage: 'memory',
+        peers,
+      }),
     )
     const [coord, other] = (await Promise.all(joined)) as [Awaited<(typeof joined)[0]>, Awaited<(typeof joined)[0]>]
     const texts = warningsOf(coord)

@@ -26,7 +26,11 @@ describe('a changed configuration', () => {
   const store = (): FileStorage => new FileStorage(folder.at('data'))
 
   async function join(options: JoinOptions): Promise<Coord<unknown>> {
-    const coord = await joinEnsemble({ ...options, valueEncoding: 'json' })
+    const coord = await joinEnsemble({
+      storage: options.share === undefined ? 'memory' : undefined,
+      ...options,
+      valueEncoding: 'json',
+    })
     opened.push(coord)
     return coord
   }

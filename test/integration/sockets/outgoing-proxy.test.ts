@@ -11,7 +11,8 @@ type Options = { readonly signal: AbortSignal; readonly onWaiting: (reason: stri
 
 const dials = {
   client: (url: string, options: Options) => connect(url, options),
-  member: (url: string, options: Options) => joinEnsemble({ listen: { port: 0 }, peers: [url], ...options }),
+  member: (url: string, options: Options) =>
+    joinEnsemble({ listen: { port: 0 }, peers: [url], storage: 'memory', ...options }),
 }
 
 for (const [name, dial] of Object.entries(dials))

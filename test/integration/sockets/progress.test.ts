@@ -19,11 +19,12 @@ function assertWhole(told: readonly Progress[], phase: Progress['phase']): void 
 
 describe('startup progress reporting', () => {
   it('reports progress while a member receives a snapshot and the subsequent log entries', async () => {
-    await using first = await joinEnsemble({ listen: { port: 0 }, name: 'first' })
+    await using first = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', name: 'first' })
     await fill(first, 3000)
     const told: Progress[] = []
     await using second = await joinEnsemble({
       listen: { port: 0 },
+      storage: 'memory',
       name: 'second',
       peers: [first.member.address],
       onProgress: (progress) => told.push(progress),

@@ -14,7 +14,7 @@ const limits = { frameBytesMax: 1024, dialTimeoutMs: 30_000 }
 describe('a member on the application’s HTTP server', () => {
   it("starts suspended with waitFor: 'start', and becomes ready once the server is listening", async () => {
     const server = createServer()
-    const coord = await joinEnsemble({ name: 'late', listen: { server }, secret, waitFor: 'start' })
+    const coord = await joinEnsemble({ name: 'late', listen: { server }, storage: 'memory', secret, waitFor: 'start' })
     assert.equal(coord.state, 'suspended')
     assert.equal(coord.member.name, 'late')
     assert.equal(coord.member.address, '')
@@ -33,7 +33,7 @@ describe('a member on the application’s HTTP server', () => {
 
   it('can be closed before the server is listening', async () => {
     const server = createServer()
-    const coord = await joinEnsemble({ listen: { server }, secret, waitFor: 'start' })
+    const coord = await joinEnsemble({ listen: { server }, storage: 'memory', secret, waitFor: 'start' })
     const ready = assert.rejects(coord.ready(), { code: 'COORD_CLOSED' })
     await coord.close()
     await ready
@@ -45,7 +45,9 @@ describe('a member on the application’s HTTP server', () => {
     const servers = ports.map((port) => createServer().listen(port, '127.0.0.1'))
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     const coords = await Promise.all(
-      servers.map((server, index) => joinEnsemble({ name: `app-${index}`, listen: { server }, peers, secret })),
+      servers.map((server, index) =>
+        joinEnsemble({ name: `app-${index}`, listen: { server }, storage: 'memory', peers, secret }),
+      ),
     )
     const [first, second, third] = servers as [Server, Server, Server]
     await closed(first)

@@ -12,7 +12,7 @@ import { runCli } from '../adapters/run-cli.ts'
 describe('saving a snapshot', () => {
   let coord: Coord
   before(async () => {
-    coord = await joinEnsemble({ listen: { port: 0 } })
+    coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
     await coord.create('/large', new Uint8Array(300_000))
   })
   after(() => coord.close())

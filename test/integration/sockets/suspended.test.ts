@@ -11,7 +11,13 @@ import { Gate } from './gate.ts'
 /** The options of one of three founders. The other two never start. */
 async function lonely(options: JoinOptions = {}): Promise<JoinOptions> {
   const ports = await freePorts(3)
-  return { listen: { port: ports[0] as number }, peers: ports.map(addressAt), waitFor: 'start', ...options }
+  return {
+    listen: { port: ports[0] as number },
+    storage: 'memory',
+    peers: ports.map(addressAt),
+    waitFor: 'start',
+    ...options,
+  }
 }
 
 /** Starts three members whose network can be partitioned. */

@@ -25,7 +25,8 @@ async function answeredBy(answer: (socket: WebSocket) => void): Promise<Error> {
   try {
     return await rejectsWithCause(
       { code: 'COORD_TIMEOUT', message: /refused: |closed by the other side/ },
-      (joinTimeoutMs) => joinEnsemble({ listen: { port: 0 }, peers, secret: 'of the members', joinTimeoutMs }),
+      (joinTimeoutMs) =>
+        joinEnsemble({ listen: { port: 0 }, storage: 'memory', peers, secret: 'of the members', joinTimeoutMs }),
     )
   } finally {
     server.close()

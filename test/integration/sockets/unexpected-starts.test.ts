@@ -5,7 +5,6 @@ import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { folderFor } from '../../support/temp-folder.ts'
-import { warningsDuring } from '../../support/uncaught.ts'
 
 const stores: Record<string, (path: string, port?: number) => JoinOptions> = {
   FileStorage: (path) => ({ storage: new FileStorage(path) }),
@@ -18,19 +17,33 @@ describe('a path that starts with a tilde', () => {
   const folder = folderFor('each')
   beforeEach(() => process.chdir(folder.path))
 
-  for (const [store, optionsAt] of Object.entries(stores))
-    it(`causes one warning with ${store}`, async () => {
-      const warnings = await warningsDuring(async () => (await joinEnsemble(optionsAt('~/orders'))).close())
-      assert.equal(warnings.filter(({ message }) => /~\/orders.*homedir/.test(message)).length, 1)
+  const places = {
+    ...stores,
+    storage: (path: string) => ({ storage: path }),
+    share: (path: string) => ({ share: path }),
+  }
+  for (const [place, optionsAt] of Object.entries(places))
+    it(`is rejected with ${place}, and the error says where any data is`, async () => {
+      const message = new RegExp(`os\\.homedir\\(\\).* data is in ${process.cwd()}/~/orders$`)
+      const options: { readonly storage?: unknown } = {}
+      await assert.rejects(async () => joinEnsemble(Object.assign(options, optionsAt('~/orders')) as JoinOptions), {
+        name: 'TypeError',
+        message,
+      })
+      // LevelDB opens itself.
+      if (options.storage instanceof ClassicLevel) await options.storage.close()
     })
 
   it('is named as the cause if share cannot create its directory', () =>
-    warningsDuring(() => assert.rejects(joinEnsemble({ share: '~/orders' }), /does not exist; a leading ~ is not/)))
+    assert.rejects(joinEnsemble({ share: folder.at('~/orders') }), /does not exist; a leading ~ is not/))
 })
 
 describe('a join beside a member that is still closing', () => {
   const folder = folderFor('each')
-  const resources = { ...stores, 'a port': (_: string, port = 0): JoinOptions => ({ listen: { port } }) }
+  const resources = {
+    ...stores,
+    'a port': (_: string, port = 0): JoinOptions => ({ listen: { port }, storage: 'memory' }),
+  }
 
   for (const [resource, optionsAt] of Object.entries(resources))
     it(`says so if both use ${resource}`, async () => {

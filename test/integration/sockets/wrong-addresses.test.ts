@@ -27,9 +27,13 @@ async function balancer(route: (connection: number) => number | undefined) {
 describe('a process behind a load balancer', () => {
   it('dials an address again that has led to itself, and then counts it as a peer', async () => {
     const [own, other] = (await freePorts(2)) as [number, number]
-    await using founder = await joinEnsemble({ listen: { port: other } })
+    await using founder = await joinEnsemble({ listen: { port: other }, storage: 'memory' })
     using front = await balancer((connection) => (connection < 2 ? own : other))
-    await using joined = await joinEnsemble({ listen: { port: own }, peers: async () => [front.address] })
+    await using joined = await joinEnsemble({
+      listen: { port: own },
+      storage: 'memory',
+      peers: async () => [front.address],
+    })
     assert.equal(joined.member.clusterId, founder.member.clusterId)
     assert.ok(joined.explain().peers.some((line) => line.includes(front.address)))
   })
@@ -53,7 +57,7 @@ describe('a process behind a load balancer', () => {
   it('is told what to list instead, if the only entry in peers leads to itself only sometimes', async () => {
     const [port] = (await freePorts(1)) as [number]
     using front = await balancer((connection) => (connection === 0 ? undefined : port))
-    await assert.rejects(joinEnsemble({ listen: { port }, peers: [front.address] }), {
+    await assert.rejects(joinEnsemble({ listen: { port }, storage: 'memory', peers: [front.address] }), {
       code: 'COORD_FOUNDERS_DIFFER',
       message: /^(?!.*two addresses).*only sometimes.*memberFromEnvironment.*bootstrap/,
     })
@@ -69,7 +73,7 @@ describe('a join error', () => {
     const own = `ws://127.0.0.1:${port}`
     const options = { listen: { host, port }, advertise: own, peers: [own, addressAt(other)], secret: 'x'.repeat(32) }
     for (let joinTimeoutMs = 200; ; joinTimeoutMs *= 2) {
-      const { message } = await joinEnsemble({ ...options, joinTimeoutMs }).then(
+      const { message } = await joinEnsemble({ ...options, storage: 'memory', joinTimeoutMs }).then(
         () => assert.fail('it has joined'),
         (error: Error) => error,
       )

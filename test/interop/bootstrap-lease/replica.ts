@@ -13,6 +13,7 @@ process.on('disconnect', () => process.exit())
 const optionsUrl = new URL('./replica-options.mjs', import.meta.url)
 
 const coord = await joinEnsemble({
+  storage: 'memory',
   ...(thread === 'module' ? { thread: optionsUrl } : { thread, ...(await import(optionsUrl.href)).default }),
   ...(settings.hasTls && { tls: memberTls }),
   listen: { host: '127.0.0.1', port: settings.port },

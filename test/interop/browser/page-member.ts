@@ -43,7 +43,13 @@ process.once('message', (member: PageMember) => {
 })
 
 async function join({ name, port, peers }: PageMember): Promise<void> {
-  const coord = await joinEnsemble({ name, listen: { port }, peers: [...peers], valueEncoding: 'utf8' })
+  const coord = await joinEnsemble({
+    name,
+    listen: { port },
+    storage: 'memory',
+    peers: [...peers],
+    valueEncoding: 'utf8',
+  })
   const page = await serveOperatorPage(coord, { port: 0, authorize: () => 'change' })
   process.on('message', (task: Task) => {
     void run(coord, task).then((done) => tell({ done }))

@@ -10,7 +10,14 @@ const secret = 'of the test'
 
 if (what === 'member') {
   const advertise = `ws://${address}:7400`
-  const coord = await joinEnsemble({ name: address, listen: { port: 7400, host: '0.0.0.0' }, advertise, peers, secret })
+  const coord = await joinEnsemble({
+    name: address,
+    listen: { port: 7400, host: '0.0.0.0' },
+    storage: 'memory',
+    advertise,
+    peers,
+    secret,
+  })
   console.log('joined')
   await serveClients(coord, { port: 7500 })
   const client = await connect('ws://127.0.0.1:7500')

@@ -57,7 +57,7 @@ describe('the manual’s programs for other products', () => {
 
   it('share the limit of express-rate-limit between two processes', async () => {
     const code = `${importJoin}\n${createApp}
-      const coord = await joinEnsemble({ share: 'limits' })
+      const coord = await joinEnsemble({ share: process.cwd() + '/limits' })
       ${snippetOf('docs/guides/rate-limits.md', 'Using express-rate-limit')}
       app.get('/', (request, response) => response.end()).listen(process.env.PORT, '127.0.0.1')`
     const ports = await freePorts(2)
@@ -125,7 +125,13 @@ describe('the manual’s programs for other products', () => {
     const ports = await freePorts(3)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     const join = (index: number): string => {
-      const options = { name: `orders-${index}`, listen: { port: ports[index] }, peers, valueEncoding: 'json' }
+      const options = {
+        name: `orders-${index}`,
+        listen: { port: ports[index] },
+        peers,
+        storage: 'memory',
+        valueEncoding: 'json',
+      }
       return `${importJoin}\nconst coord = await joinEnsemble(${JSON.stringify(options)})`
     }
     const [holder, , last] = await Promise.all([

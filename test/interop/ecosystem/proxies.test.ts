@@ -77,9 +77,9 @@ for (const [name, optionsOf] of Object.entries(proxies))
       const own = `ws://127.0.0.1:${port}`
       const peers = [own, `ws://127.0.0.1:${second}`, `ws://127.0.0.1:${third}`]
       const coords = await Promise.all([
-        joinEnsemble({ name: 'a', listen: { server }, advertise: own, peers, secret }),
-        joinEnsemble({ name: 'b', listen: { port: second }, peers, secret }),
-        joinEnsemble({ name: 'c', listen: { port: third }, peers, secret }),
+        joinEnsemble({ name: 'a', listen: { server }, storage: 'memory', advertise: own, peers, secret }),
+        joinEnsemble({ name: 'b', listen: { port: second }, storage: 'memory', peers, secret }),
+        joinEnsemble({ name: 'c', listen: { port: third }, storage: 'memory', peers, secret }),
       ])
       const [coord] = coords
       try {
@@ -198,8 +198,15 @@ describe('an ensemble behind haproxy in TCP mode', () => {
       args: (folder) => ['-f', `${folder}/haproxy.cfg`],
     })
     const peers = [`ws://127.0.0.1:${outer}`]
-    await using coord = await joinEnsemble({ name: 'a', listen: { port: inner }, advertise: peers[0], peers, secret })
-    await using other = await joinEnsemble({ name: 'b', listen: { port: 0 }, peers, secret })
+    await using coord = await joinEnsemble({
+      name: 'a',
+      listen: { port: inner },
+      storage: 'memory',
+      advertise: peers[0],
+      peers,
+      secret,
+    })
+    await using other = await joinEnsemble({ name: 'b', listen: { port: 0 }, storage: 'memory', peers, secret })
     await using served = await serveZooKeeper(coord, { port: gateway })
     assert.ok(served)
     await other.create('/from-b')

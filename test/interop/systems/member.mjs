@@ -6,7 +6,7 @@ process.on('disconnect', () => process.exit())
 process.on('message', (start) => void serve(start))
 
 async function serve({ port, peers, gatewayPort }) {
-  const coord = await joinEnsemble({ listen: { port }, peers })
+  const coord = await joinEnsemble({ listen: { port }, storage: 'memory', peers })
   // Match the maximum session timeout of the ZooKeeper servers in these tests.
   await serveZooKeeper(coord, { port: gatewayPort, sessionTimeoutMaxMs: 10_000 })
   process.send('serves')

@@ -16,7 +16,7 @@ process.on('disconnect', () => process.exit())
 process.on('message', ({ port, peers, gatewayPort, superDigest }: Start) => {
   const start = async (): Promise<void> => {
     // Use a long sync limit, so that a slow member on a busy machine is not mistaken for a dead member.
-    const coord = await joinEnsemble({ listen: { port }, peers, timing: { syncLimitMs: 20_000 } })
+    const coord = await joinEnsemble({ listen: { port }, storage: 'memory', peers, timing: { syncLimitMs: 20_000 } })
     coord.on('state', (next, _previous, reason) => console.error(`the member at ${gatewayPort} is ${next}: ${reason}`))
     await serveZooKeeper(coord, { port: gatewayPort, superDigest, connectionsPerAddressMax: 1000 })
   }

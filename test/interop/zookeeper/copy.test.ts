@@ -26,7 +26,7 @@ describe('import and export with Apache ZooKeeper', () => {
       sessionTimeoutMs: longSessionMs,
       requestTimeoutMs: 60_000,
     })
-    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, secret, valueEncoding: 'utf8' })
+    coord = await joinEnsemble({ name: 'one', listen: { port: 0 }, storage: 'memory', secret, valueEncoding: 'utf8' })
     address = `zk://127.0.0.1:${server.port}`
   })
 

@@ -14,10 +14,16 @@ async function useEveryPart() {
   assert.deepEqual((await coord.getData('/date')).data, new Date(5))
   const client = await connect((await serveClients(coord, { port: 0 })).address)
   assert.equal(await client.counter('/visits').add(), 1)
-  const peer = await joinEnsemble({ name: 'b', listen, peers: [coord.member.address], thread: !process.env.IS_BUNDLE })
+  const peer = await joinEnsemble({
+    name: 'b',
+    listen,
+    storage: 'memory',
+    peers: [coord.member.address],
+    thread: !process.env.IS_BUNDLE,
+  })
   assert.equal(await peer.counter('/visits').add(), 2)
   for (const visits of [1, 2])
-    assert.equal(await (await joinEnsemble({ share: 'shared' })).counter('/visits').add(), visits)
+    assert.equal(await (await joinEnsemble({ share: `${process.cwd()}/shared` })).counter('/visits').add(), visits)
   await new Promise((resolve) => coord.schedule('report', '* * * * * *', resolve))
   const { url } = await serveOperatorPage(coord, { port: 0 })
   assert.ok((await (await fetch(`${url}?file=page.js`)).text()).length > 10_000)

@@ -71,7 +71,7 @@ describe('a development server', () => {
       globalThis.firstMember ??= coord.member.id
       const jobs = await Promise.all([1, 2, 3, 4].map((to) => coord.jobs('mails').submit(to)))
       const versions = await Promise.all(jobs.map((job) => job.result()))
-      const second = await joinEnsemble({ listen: { port: ${port} } }).catch(({ code }) => code)
+      const second = await joinEnsemble({ listen: { port: ${port} }, storage: 'memory' }).catch(({ code }) => code)
       console.log(\`ran \${versions} \${coord.member.id === globalThis.firstMember} \${second}\`)`,
     )
     const bun = binaryOf(allRuntimes.find(({ kind }) => kind === 'bun') as Runtime)
@@ -111,7 +111,7 @@ describe('a development server', () => {
         `import { joinEnsemble } from 'embedded-coord'
         import { joined } from '../plugins/coord.js'
         export default async () => {
-          const shared = await joinEnsemble({ share: 'shared' }).catch(({ message }) => message)
+          const shared = await joinEnsemble({ share: process.cwd() + '/shared' }).catch(({ message }) => message)
           const coord = await joined
           // The callback delays close(), so the next thread starts while this one still has the store.
           coord.withLock('/busy', () => new Promise(() => {})).catch(() => {})

@@ -13,7 +13,7 @@ export async function checkNextShutdown(folder: string): Promise<void> {
   // Behind a load balancer, the keep-alive timeout is longer than the platform's grace period.
   const manifest = join(folder, 'package.json')
   writeFileSync(manifest, readFileSync(manifest, 'utf8').replace('next start', 'next start --keepAliveTimeout 3600000'))
-  const server = new Server(folder, port, env)
+  const server = new Server(folder, port, { ...env, COORD_DIR: join(folder, `data-${port}`) })
   try {
     await server.get('/api/coord')
     await fetch(`${server.url}/api/mails`, { method: 'POST', body: '{"to":"ann"}' })

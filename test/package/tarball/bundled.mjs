@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { joinEnsemble } from 'embedded-coord'
 
 async function main() {
-  const options = { listen: { port: 0 }, valueEncoding: 'utf8' }
+  const options = { listen: { port: 0 }, storage: 'memory', valueEncoding: 'utf8' }
   const first = await joinEnsemble({ ...options, name: 'first' })
   const second = await joinEnsemble({ ...options, name: 'second', peers: [first.member.address] })
   await second.create('/greeting', 'hello')

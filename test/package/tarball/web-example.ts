@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { freePorts } from '../../support/free-ports.ts'
 import { installExample } from '../../support/install.ts'
 import { runScript, Server } from './scripts.ts'
@@ -45,7 +46,7 @@ export function describeWebExample({ name, builds = false, shares, path = '/', c
       const secret = 'for this test only'
       for (const [index, port] of ports.entries()) {
         const env = { PEERS: peers, COORD_PEERS: peers, COORD_PORT: coordPorts[index], COORD_SECRET: secret }
-        servers.push(new Server(folder, port, env))
+        servers.push(new Server(folder, port, { ...env, COORD_DIR: join(folder, `data-${index}`) }))
       }
       let visits = 0
       const visit = async (server: Server): Promise<Visit> => {

@@ -95,7 +95,7 @@ describe('CLI and dashboard JSON output @slow', () => {
   const seen: (readonly [name: string, object: object])[] = []
 
   before(async () => {
-    coord = await joinEnsemble({ name: 'orders-1', listen: { port: 0 }, valueEncoding: 'json' })
+    coord = await joinEnsemble({ name: 'orders-1', listen: { port: 0 }, storage: 'memory', valueEncoding: 'json' })
     const ids = await begin(coord)
     const page = await serveOperatorPage(coord, { port: 0, authorize: () => 'look' })
     const print = async (name: string, ...words: readonly string[]): Promise<void> => {

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { basename } from 'node:path'
 import { until } from '../../integration/sockets/fixture.ts'
 import { outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
 import { textOf } from './pages.ts'
 
 /** A program of the documentation, with free ports instead of 7401, 7402 and so on. */
@@ -45,17 +47,23 @@ export async function withFreePorts(code: string, processes: number): Promise<To
 /**
  * Runs the README's singleton job in several processes of an ensemble, as `node PROGRAM NAME PORT`. Checks that all
  * processes join, exactly one is sending emails, and another takes over when the sender is killed. A process identifies
- * itself by its name or pid. A shared member keeps its data below the processes' working directory.
+ * itself by its name or pid.
  */
 export async function runTogether(
   { code: program, ports }: TogetherProgram,
   start: (args: readonly string[], env: Record<string, string>) => ChildProcess,
 ): Promise<void> {
+  using folder = new TempFolder()
   const said: string[] = []
   const members = new Map(
     ports.map((port, index) => {
-      const NAME = `member-${index + 1}`
-      const member = start([NAME, `${port}`], { NAME, COORD_DIR: 'coord', COORD_SECRET: 'of the test of the docs' })
+      // The name decides the member's directory, which must be new.
+      const NAME = `${basename(folder.path)}-${index + 1}`
+      const member = start([NAME, `${port}`], {
+        NAME,
+        COORD_DIR: folder.at('coord'),
+        COORD_SECRET: 'of the test of the docs',
+      })
       member.stdout?.on('data', (data) => said.push(...`${data}`.trim().split('\n')))
       return [program.includes('process.pid') ? `${member.pid}` : NAME, { member, end: ended(member) }] as const
     }),

@@ -172,24 +172,14 @@ describe('a watch stream', () => {
 })
 
 describe('ensemble configuration warnings', () => {
-  it('are emitted once for a two-voter ensemble and once for a voter without storage', async () => {
+  it('are emitted once for a two-voter ensemble, and not for a voter in memory', async () => {
     await using ensemble = await createTestEnsemble({ size: 2, durable: [true, false], voters: 3 })
     const [a, b] = ensemble.coords
     const warnings: string[][] = [[], []]
     a.member.on('warning', (text) => warnings[0]?.push(text))
     b.member.on('warning', (text) => warnings[1]?.push(text))
     await ensemble.advance(100)
-    const about = (texts: readonly string[] = []): boolean[] => [
-      texts.some((text) => text.includes('two voters')),
-      texts.some((text) => text.includes('has no storage')),
-    ]
-    assert.deepEqual(
-      [about(warnings[0]), about(warnings[1])],
-      [
-        [true, false],
-        [true, true],
-      ],
-    )
+    for (const texts of warnings) assert.match(texts.join('\n'), /^the ensemble has two voters[^\n]*$/)
     const counts = warnings.map(({ length }) => length)
     await ensemble.join({ name: 'c' })
     await ensemble.advance(10_000)

@@ -12,7 +12,8 @@ const two = '2' as unknown as number
 const calls: Readonly<Record<string, (coord: Coord<unknown>) => unknown>> = {
   'joinEnsemble sessionTimeoutMs': () => joinEnsemble({ sessionTimeoutMs: two }),
   'joinEnsemble voters': () => joinEnsemble({ voters: two }),
-  'joinEnsemble dns port': () => joinEnsemble({ listen: { port: 0 }, peers: { dns: 'orders', port: two } }),
+  'joinEnsemble dns port': () =>
+    joinEnsemble({ listen: { port: 0 }, storage: 'memory', peers: { dns: 'orders', port: two } }),
   'memberFromEnvironment port': () => memberFromEnvironment({ port: two }),
   'setData version': (coord) => coord.setData('/a', 1, { version: two }),
   'delete version': (coord) => coord.delete('/a', { version: two }),

@@ -143,6 +143,7 @@ describe('an application callback', () => {
         valueEncoding: codec,
         authSchemes: [{ scheme: 'token', authenticate }],
         listen: { port: 0, host: '127.0.0.1' },
+        storage: 'memory',
         peers: calls.of('peers', async () => []),
         waitFor: 'start',
       }),

@@ -108,7 +108,7 @@ describe('memberFromEnvironment', () => {
     let [port, next] = (await freePorts(2)) as [number, number]
     while (next !== port + 1) [port, next] = (await freePorts(2)) as [number, number]
     const given = await Promise.all([0, 1].map((number) => memberFrom({ port }, instance(number, 2))))
-    const coords = await Promise.all(given.map((options) => joinEnsemble(options)))
+    const coords = await Promise.all(given.map((options) => joinEnsemble({ ...options, storage: 'memory' })))
     assert.deepEqual(coords[0]?.member.members.map(({ name }) => name).sort(), ['mailer-0', 'mailer-1'])
     for (const coord of coords) await coord.close()
   })

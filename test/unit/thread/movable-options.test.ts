@@ -27,7 +27,7 @@ describe("options passed to a member's worker thread", () => {
     })
     assert.throws(() => movableOptions({ tls }), { name: 'TypeError', message: /^tls.ca cannot be copied/ })
     const server = createServer()
-    const joining = joinEnsemble({ thread: true, listen: { server } })
+    const joining = joinEnsemble({ thread: true, listen: { server }, storage: 'memory' })
     await assert.rejects(joining, { name: 'TypeError', message: /^listen.server cannot be moved/ })
     await assert.rejects(joinEnsemble({ thread: true, share: '/tmp/a' }), { message: /share and thread options/ })
     await assert.rejects(joinEnsemble({ stallAllowanceMs: 5_000 }), { message: /requires the thread option/ })

@@ -14,6 +14,7 @@ export const COORD = Symbol('coord')
           listen: { port: Number(process.env.COORD_PORT) },
           peers: process.env.COORD_PEERS?.split(','), // the founders: the same list in all processes
           secret: process.env.COORD_SECRET,
+          storage: process.env.COORD_DIR, // an absolute directory for each process
         }),
     },
   ],

@@ -10,6 +10,7 @@ function join() {
     listen: { port: Number(process.env.COORD_PORT) },
     peers: process.env.COORD_PEERS?.split(','), // the founders: the same list in all processes
     secret: process.env.COORD_SECRET,
+    storage: process.env.COORD_DIR, // an absolute directory for each process
     valueEncoding: 'json',
     waitFor: 'start', // the other processes may start later
   })

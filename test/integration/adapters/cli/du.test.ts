@@ -12,7 +12,7 @@ describe('du', () => {
   const asClient = (...words: string[]) => runCli(['du', ...words, '--url', clients.address], {})
 
   before(async () => {
-    coord = await joinEnsemble({ listen: { port: 0 }, valueEncoding: 'utf8' })
+    coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'utf8' })
     clients = await serveClients(coord, { port: 0, authenticate: () => ({ root: '/', access: 'read' }) })
     await coord.create('/shop/a/b/c', 'x'.repeat(10), { parents: true })
     await coord.create('/shop/leaf', 'x'.repeat(100))

@@ -8,7 +8,7 @@ import { runCli } from '../run-cli.ts'
 
 async function start(release: string = 'current', name: string = 'orders') {
   const { joinEnsemble } = release === 'current' ? current : await released(release)
-  const coord = await joinEnsemble({ name, listen: { port: 0 }, valueEncoding: 'utf8' })
+  const coord = await joinEnsemble({ name, listen: { port: 0 }, storage: 'memory', valueEncoding: 'utf8' })
   const cli = (line: string) => runCli(line.split(' '), { COORD_PEERS: coord.member.address })
   return { coord, cli, [Symbol.asyncDispose]: () => coord.close({ timeoutMs: 0 }) }
 }

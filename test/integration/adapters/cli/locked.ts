@@ -26,7 +26,10 @@ export class LockTests implements AsyncDisposable {
   }
 
   static async start(): Promise<LockTests> {
-    const [coord, bundle] = await Promise.all([joinEnsemble({ listen: { port: 0 } }), Bundle.of([program])])
+    const [coord, bundle] = await Promise.all([
+      joinEnsemble({ listen: { port: 0 }, storage: 'memory' }),
+      Bundle.of([program]),
+    ])
     return new LockTests(coord, bundle)
   }
 

@@ -44,7 +44,9 @@ describe('import FILE, from an ensemble with a more recent election', () => {
     const ports = await freePorts(3)
     const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     coords = await Promise.all(
-      ports.map((port) => joinEnsemble({ name: `m${port}`, listen: { port }, peers, valueEncoding: 'json' })),
+      ports.map((port) =>
+        joinEnsemble({ name: `m${port}`, listen: { port }, storage: 'memory', peers, valueEncoding: 'json' }),
+      ),
     )
     const lock = await production().lock('/lock')
     const flags = ['--peers', peers.join(), '--timeout', '50']

@@ -31,7 +31,7 @@ describe('import FILE with a backup of an earlier release', () => {
       const excluded: string[] = []
       for (const name of (await offline.exists('/jobs')) ? (await offline.getChildren('/jobs')).children : [])
         if (await offline.exists(`/jobs/${name}/steps`)) excluded.push('--exclude', `/jobs/${name}`)
-      await using coord = await joinEnsemble({ listen: { port: 0 } })
+      await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
       const said = await runCli(['import', file, '/', '--verify', ...excluded], { COORD_PEERS: coord.member.address })
       assert.equal(said.code, 0, said.text)
       assert.deepEqual(contentOf(await readTree(coord)), expected)

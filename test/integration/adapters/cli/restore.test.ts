@@ -27,7 +27,7 @@ describe('import FILE', () => {
   })
 
   beforeEach(async () => {
-    coord = await joinEnsemble({ listen: { port: 0 }, valueEncoding: 'json' })
+    coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'json' })
     await coord.create('/shop')
     shop = coord.namespace('/shop')
   })
@@ -163,7 +163,7 @@ describe('import FILE', () => {
       const last = await shop.create('/log/n-', 1, { mode: 'persistent-sequential' })
       await backUp()
       await coord.close()
-      coord = await joinEnsemble({ listen: { port: 0 }, valueEncoding: 'json', compatibleWith })
+      coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'json', compatibleWith })
       await restore()
       const next = await coord.create('/shop/log/n-', 2, { mode: 'persistent-sequential' })
       assert.ok(Number(next.slice(-10)) - Number(last.slice(-10)) <= 2 && next > `/shop${last}`, next)

@@ -5,7 +5,7 @@ import { runCli } from '../run-cli.ts'
 
 describe('revert', () => {
   it('names import only if the reverted change deleted children', async () => {
-    await using coord = await joinEnsemble({ listen: { port: 0 } })
+    await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
     const cli = (line: string) => runCli(line.split(' '), { COORD_PEERS: coord.member.address })
     await coord.create('/orders/1', undefined, { parents: true })
     const advice = /children of \/orders are not restored.*import FILE \/orders/
@@ -19,7 +19,7 @@ describe('revert', () => {
   })
 
   it('names the change that it has undone, so that a second revert is noticed', async () => {
-    await using coord = await joinEnsemble({ listen: { port: 0 } })
+    await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory' })
     const cli = (line: string) => runCli(line.split(' '), { COORD_PEERS: coord.member.address })
     await coord.create('/limit', Buffer.from('good'))
     await cli('set /limit bad')

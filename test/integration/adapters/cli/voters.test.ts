@@ -16,7 +16,7 @@ describe('the commands for voters', () => {
     peers = listens.slice(0, 3).map(({ host, port }) => `ws://${host}:${port}`)
     coords = await Promise.all(
       listens.map((listen, index) =>
-        joinEnsemble({ name: `m${index}`, listen, peers, secret, zone: `z${hosts[index]}` }),
+        joinEnsemble({ name: `m${index}`, listen, storage: 'memory', peers, secret, zone: `z${hosts[index]}` }),
       ),
     )
     for (const { member } of coords) member.on('warning', () => {})

@@ -9,7 +9,12 @@ import { connect } from 'embedded-coord/client'
 describe('serveClients when the application calls listen() afterwards', () => {
   it('serves clients that connect before the member has started', async () => {
     const server = createServer()
-    await using coord = await joinEnsemble({ listen: { server }, secret: 'of this test', waitFor: 'start' })
+    await using coord = await joinEnsemble({
+      listen: { server },
+      storage: 'memory',
+      secret: 'of this test',
+      waitFor: 'start',
+    })
     const serving = serveClients(coord, { server, authenticate: () => ({ root: '/', access: 'write' }) })
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')

@@ -24,6 +24,7 @@ describe('three members that replace a single process', () => {
       const warnings = await warningsDuring(async () => {
         const joins = [0, 1, 2].map((index) =>
           joinEnsemble({
+            storage: name === 'are shared' ? undefined : 'memory',
             ...optionsOf(peers, index),
             listen: { port: port(index) },
             serve: (coord) => serveClients(coord, { port: port(3 + index) }),

@@ -28,7 +28,7 @@ interface Instance {
   coord?: Coord<unknown>
 }
 
-const routine = /TWO_VOTERS|VOTER_IN_MEMORY|EVENT_LOOP|LEAVE_FAILED|DISK_SPACE/
+const routine = /TWO_VOTERS|EVENT_LOOP|LEAVE_FAILED|DISK_SPACE/
 /** The pause between the steps of a rollout. It is longer than a new member needs to become a voter. */
 const pauseMs = 4000
 const within = <T>(ms: number, promise: Promise<T>): Promise<T | undefined> =>
@@ -161,6 +161,7 @@ export class Rollout implements AsyncDisposable {
       valueEncoding: 'json',
       joinTimeoutMs: 40_000,
       onWaiting: () => {},
+      ...(store === undefined && { storage: 'memory' }),
       ...(name !== '' && (store !== 'share' || listen) && { name: `${name}${machine}` }),
       ...(listen && { listen: { port: this.#ports[Number(machine)] as number } }),
       ...(peers && { peers: /^\d+$/.test(peers) ? this.#urlsOf(peers) : sources[peers] }),

@@ -27,7 +27,7 @@ function srvResponse(query: Buffer, port: number): Buffer {
 }
 
 const name = '_coord._tcp.orders.test'
-const first = await joinEnsemble({ name: 'first', listen: { port: 0 }, valueEncoding: 'utf8' })
+const first = await joinEnsemble({ name: 'first', listen: { port: 0 }, storage: 'memory', valueEncoding: 'utf8' })
 const port = Number(new URL(first.member.address as string).port)
 const server = createSocket('udp4').on('message', (query, sender) => {
   if (query.includes(encodeName(name))) server.send(srvResponse(query, port), sender.port, sender.address)
@@ -47,6 +47,7 @@ const peers = dnsDiscovery({
 const second = await joinEnsemble({
   name: 'second',
   listen: { port: 0 },
+  storage: 'memory',
   peers,
   valueEncoding: 'utf8',
   joinTimeoutMs: 20_000,

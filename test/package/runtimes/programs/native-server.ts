@@ -15,7 +15,10 @@ assert.ok(server !== undefined)
 server.unref()
 
 const error = { name: 'TypeError', message: /Bun\.serve or Deno\.serve, pass a port/ }
-await assert.rejects(joinEnsemble({ listen: { server }, secret: 'the secret of the runtime matrix' }), error)
+await assert.rejects(
+  joinEnsemble({ listen: { server }, storage: 'memory', secret: 'the secret of the runtime matrix' }),
+  error,
+)
 const coord = await joinEnsemble()
 await assert.rejects(serveClients(coord, { server }), error)
 await coord.close()

@@ -15,8 +15,9 @@ await once(server.listen(0, '127.0.0.1'), 'listening')
 const { port } = server.address() as AddressInfo
 
 const options = { secret: 'the secret of the runtime matrix', valueEncoding: 'utf8' } as const
-const first = await joinEnsemble({ ...options, name: 'first', listen: { server } })
+const first = await joinEnsemble({ storage: 'memory', ...options, name: 'first', listen: { server } })
 const second = await joinEnsemble({
+  storage: 'memory',
   ...options,
   name: 'second',
   listen: { port: 0 },

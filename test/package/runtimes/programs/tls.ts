@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { joinEnsemble } from 'embedded-coord'
 import { memberTls, strangerTls } from '../../../integration/adapters/certificates.ts'
 
-const options = { listen: { port: 0 }, tls: memberTls, valueEncoding: 'utf8' } as const
+const options = { listen: { port: 0 }, storage: 'memory', tls: memberTls, valueEncoding: 'utf8' } as const
 const first = await joinEnsemble({ ...options, name: 'first' })
 const peers = [first.member.address as string]
 assert.match(peers.join(), /^wss:/)

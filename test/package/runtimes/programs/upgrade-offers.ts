@@ -49,7 +49,7 @@ const served = (body: string): string[] => ['200', `/first ${body}`, '/next ']
 const secret = 'the secret of the runtime matrix'
 
 const server = await listen()
-const first = await joinEnsemble({ name: 'first', listen: { server }, secret })
+const first = await joinEnsemble({ name: 'first', listen: { server }, storage: 'memory', secret })
 const large = 'x'.repeat(300_000)
 assert.deepEqual(await post(server, withLength(large)), served(large))
 assert.deepEqual(await post(server, 'Transfer-Encoding: chunked\r\n\r\n3\r\ntea\r\n0\r\n\r\n'), served('tea'))
@@ -68,12 +68,13 @@ assert.deepEqual(await post(secondary, withLength('tea')), isBodyConsumed ? ['40
 // The application accepts upgrades only at a path of its own.
 const selective = await listen({ shouldUpgradeCallback: ({ url }: IncomingMessage) => url === '/chat' })
 const peers = [first.member.address as string]
-const second = await joinEnsemble({ name: 'second', listen: { server: selective }, peers, secret })
+const second = await joinEnsemble({ name: 'second', listen: { server: selective }, storage: 'memory', peers, secret })
 const clients = await serveClients(second, { server: selective, authenticate: () => ({}) })
 const client = await connect(clients.address)
 const third = await joinEnsemble({
   name: 'third',
   listen: { port: 0 },
+  storage: 'memory',
   peers: [second.member.address as string],
   secret,
 })

@@ -11,8 +11,8 @@ const dates: ValueCodec<Date> = {
 
 export async function main(): Promise<void> {
   const coord = await joinEnsemble({ storage: new ClassicLevel('./coord'), valueEncoding: dates })
-  await joinEnsemble({ listen: { port: 7400 }, peers: { dns: 'orders.internal', port: 7400 } })
-  await joinEnsemble({ listen: { port: 7400 }, peers: async () => ['ws://10.0.0.5:7400'] })
+  await joinEnsemble({ listen: { port: 7400 }, storage: 'memory', peers: { dns: 'orders.internal', port: 7400 } })
+  await joinEnsemble({ listen: { port: 7400 }, storage: 'memory', peers: async () => ['ws://10.0.0.5:7400'] })
   const typed: Coord<Date> = coord
   const { data } = await typed.getData('/since')
   const year: number | undefined = data?.getFullYear()

@@ -13,6 +13,7 @@ export async function main(): Promise<void> {
   const coord = await joinEnsemble({
     name: 'orders-1',
     listen: { server },
+    storage: 'memory',
     advertise: 'ws://10.0.0.5:8080',
     peers: ['ws://10.0.0.5:8080', 'ws://10.0.0.6:8080', 'ws://10.0.0.7:8080'],
     secret: process.env['COORD_SECRET'] ?? 'only for the example',

@@ -11,7 +11,7 @@ await bytes.create('/raw', new Uint8Array([1]))
 // @ts-expect-error Without an encoding, data are bytes.
 await bytes.create('/text', 'text')
 // @ts-expect-error `consul` is not a supported discovery source.
-await joinEnsemble({ listen: { port: 7400 }, peers: { consul: 'orders' } })
+await joinEnsemble({ listen: { port: 7400 }, storage: 'memory', peers: { consul: 'orders' } })
 
 const texts = await joinEnsemble({ valueEncoding: 'utf8' })
 // @ts-expect-error Values are strings here.
