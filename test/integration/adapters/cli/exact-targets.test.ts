@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { pauseJobs } from '../../../../adapters/cli/restore/job-pauses.ts'
 import * as current from '../../../../lib/index.ts'
-import { released } from '../../../released/build.ts'
+import { lastRelease, released } from '../../../released/build.ts'
 import { until } from '../../../support/until.ts'
 import { runCli } from '../run-cli.ts'
 
@@ -13,7 +13,7 @@ async function start(release: string = 'current', name: string = 'orders') {
   return { coord, cli, [Symbol.asyncDispose]: () => coord.close({ timeoutMs: 0 }) }
 }
 
-for (const release of ['current', '0.12.0'])
+for (const release of ['current', lastRelease])
   describe(`free --holder on a ${release} member`, () => {
     it('frees that holder, and leaves its successor and the session of the successor alone', async () => {
       await using stage = await start(release)
@@ -34,7 +34,7 @@ for (const release of ['current', '0.12.0'])
       const semaphore = stage.coord.semaphore('/slots', 2)
       const [named, other] = [await semaphore.acquire(), await semaphore.acquire()]
       const { code } = await stage.cli(`free /slots --holder ${named.path}`)
-      assert.deepEqual([code, named.held, other.held], release === 'current' ? [0, false, true] : [1, true, true])
+      assert.deepEqual([code, named.held, other.held], [0, false, true])
     })
   })
 
@@ -49,8 +49,8 @@ describe('the advice of a free that has failed', () => {
     assert.ok(error.includes(`--session --holder ${node} `), error)
   })
 
-  it('ends two readers on a 0.12.0 member', async () => {
-    await using stage = await start('0.12.0')
+  it('ends two readers', async () => {
+    await using stage = await start()
     for (let count = 0; count < 2; count++)
       await new Promise((held) => {
         stage.coord.withLock('/ledger', () => new Promise(() => held(0)), { shared: true }).catch(() => {})
@@ -87,14 +87,6 @@ describe('jobs NAME cancel ID --failed', () => {
     assert.deepEqual([again.code, await countsOf(jobs)], [1, [0, 1]])
     assert.match(again.text, /has no dead letter/)
     assert.equal((await cli('jobs renewals cancel anm --failed')).code, 3)
-  })
-
-  it('changes nothing on a 0.12.0 member', async () => {
-    await using stage = await start('0.12.0')
-    const jobs = await failAndResubmit(stage.coord)
-    const { code, error } = await stage.cli('jobs renewals cancel ann --failed')
-    assert.deepEqual([code, await countsOf(jobs)], [1, [1, 1]])
-    assert.match(error, /nothing was cancelled: --failed needs a member of 0.13.0/)
   })
 
   it('is needed, because a plain cancel removes both', async () => {

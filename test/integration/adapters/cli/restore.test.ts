@@ -156,18 +156,17 @@ describe('import FILE', () => {
     assert.equal(await codes.get('0000000000'), 1)
   })
 
-  for (const compatibleWith of [undefined, '0.6.0'] as const)
-    it(`raises a sequence counter, with compatibleWith ${compatibleWith}`, async () => {
-      await shop.create('/log')
-      await shop.decide('/log', { of: 'sequence', counter: compatibleWith === undefined ? 3e9 : 300 })
-      const last = await shop.create('/log/n-', 1, { mode: 'persistent-sequential' })
-      await backUp()
-      await coord.close()
-      coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'json', compatibleWith })
-      await restore()
-      const next = await coord.create('/shop/log/n-', 2, { mode: 'persistent-sequential' })
-      assert.ok(Number(next.slice(-10)) - Number(last.slice(-10)) <= 2 && next > `/shop${last}`, next)
-    })
+  it('raises a sequence counter', async () => {
+    await shop.create('/log')
+    await shop.decide('/log', { of: 'sequence', counter: 3e9 })
+    const last = await shop.create('/log/n-', 1, { mode: 'persistent-sequential' })
+    await backUp()
+    await coord.close()
+    coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'json' })
+    await restore()
+    const next = await coord.create('/shop/log/n-', 2, { mode: 'persistent-sequential' })
+    assert.ok(Number(next.slice(-10)) - Number(last.slice(-10)) <= 2 && next > `/shop${last}`, next)
+  })
 
   it('keeps the order and attempts of queue items, and an item that arrives meanwhile', async () => {
     const queue = shop.queue('/mails')
