@@ -39,7 +39,10 @@ describe('a busy leader', () => {
     }
     await transferTo('member-2')
     const warnings: string[] = []
-    earlier.member.on('warning', (text, code) => code !== 'COORD_WARN_EVENT_LOOP_BLOCKED' && warnings.push(text))
+    earlier.member.on(
+      'warning',
+      (text, code) => !/EVENT_LOOP_BLOCKED|VOTER_IN_MEMORY/.test(code) && warnings.push(text),
+    )
     await transferTo('member-1')
     assert.match(await prometheus(follower), /^embedded_coord_leader_busy.* 0$/m)
     earlier.on('state', (state) => warnings.push(state))

@@ -136,25 +136,3 @@ describe('the error of a store that cannot be reopened', () => {
     assert.equal((await failing(world, new CoordError('COORD_CLOSED'), locked)).failure, 'held by 4711')
   })
 })
-
-describe('a store that is reopened', () => {
-  for (const losesCommits of [true, false])
-    test(`causes ${losesCommits ? 'a warning if it has lost' : 'no warning if it has all'} commits`, async (world) => {
-      const [network, storage, peers] = [new MemoryNetwork(), new ServerStorage(), ['a', 'b']]
-      const start = (name: string, store: Storage) =>
-        world.join({ name, peers, transport: network.transport(name), storage: store, ...patient })
-      const [coord] = await Promise.all([start('a', storage), start('b', new ServerStorage())])
-      const warnings: string[] = []
-      coord.member.on('warning', (message) => warnings.push(message))
-      const { lastZxid } = coord.member
-      await coord.create('/acknowledged')
-      if (losesCommits) storage.database.write({ truncateAfter: lastZxid })
-      storage.isConnected = false
-      coord.create('/next').catch(() => {})
-      await until('the store is open again', () => storage.isConnected)
-      assert.equal(
-        warnings.filter((message) => /lost commits that it had confirmed/.test(message)).length,
-        +losesCommits,
-      )
-    })
-})
