@@ -101,6 +101,7 @@ add('Client', (client) => running((callback) => client.singleton('one', callback
 })
 add('Coord', (_, coord) => coord, {
   canStop: (coord) => coord.canStop(),
+  reserveStop: (coord) => coord.reserveStop(),
   ready: (coord, options) => coord.ready(options),
   reconfigure: (coord) => coord.reconfigure({ voters: 3 }),
   transferLeadership: (coord) => coord.transferLeadership('b'),

@@ -48,6 +48,8 @@ export const marks: Readonly<Record<string, string>> = {
   'membership.replaced': 'a newcomer takes the seat of its predecessor',
   'seats.filled': 'observers take vacant seats',
   'seats.passed': 'an observer takes the seat of a voter that failed',
+  'stop.denied': 'after the faults, a voter gets no reservation because the others need it',
+  'stop.reserved': 'after the faults, a voter reserves a stop',
   'stopped.inOrder': 'a process stops after its stop request is granted',
   'stopped.late': 'a process stops after its stop request times out',
   'session.leaderStalled': 'an established leader stalls and extends the session deadlines',

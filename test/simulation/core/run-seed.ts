@@ -10,6 +10,7 @@ import { isTrueQuorum } from './invariants/quorum.ts'
 import { copyOf, restoreOldCopy, type StoreCopy } from './old-copy.ts'
 import { type Schedule, scheduleOf } from './schedule.ts'
 import type { SimMember } from './sim-member.ts'
+import { assertTurnsResume } from './stops.ts'
 
 export interface SeedResult {
   readonly seed: number
@@ -46,6 +47,8 @@ export function runSchedule(schedule: Schedule, watching: Watching = {}): SeedRe
   breakLink(world)
   try {
     settle(world)
+    const reserves = schedule.faults.some((fault) => fault.type === 'ask' && fault.request.kind === 'reserveStop')
+    if (reserves && !world.marks.has('world.brokenLink')) assertTurnsResume(world)
   } catch (error) {
     if (!(error instanceof Violation && error.invariant === 'Liveness' && needsOperator(world))) throw error
   }

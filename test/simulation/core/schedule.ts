@@ -10,6 +10,7 @@ import { anyOperation } from './operations.ts'
 import { Prng } from './prng.ts'
 import type { MemberSpec } from './sim-member.ts'
 import { inTime, letters, round, specsOf } from './specs.ts'
+import { addReservations } from './stops.ts'
 import { addTakeovers } from './takeovers.ts'
 import { applyTheme, membersFor, type Theme, themeOf } from './themes.ts'
 import type { ActionEvent } from './workload.ts'
@@ -30,6 +31,8 @@ export interface Schedule {
   readonly copiedAt?: number | undefined
 }
 
+/** One seed in seven has stop hooks. */
+const isAboutStops = (seed: number): boolean => seed % 7 === 4
 /** One seed in twenty tests divergence, with few other faults. */
 const isAboutDivergence = (seed: number): boolean => seed % 20 === 11
 /**
@@ -63,6 +66,7 @@ export function scheduleOf(seed: number): Schedule {
     addTakeovers(takeovers, names, chaosMs, faults, actions)
   }
   applyTheme(theme, new Prng(seed, 'own'), { members, chaosMs, faults, actions })
+  if (isAboutStops(seed)) addReservations(new Prng(seed, 'stops'), names, chaosMs, faults)
   const copies = new Prng(seed, 'copies')
   const mayCopy = members.length > 1 && members.every(({ isDurable, alias }) => isDurable && alias === undefined)
   return {

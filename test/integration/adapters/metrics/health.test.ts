@@ -74,7 +74,7 @@ describe('the health probe handler', () => {
     assert.equal((await waiting).status, 200)
   })
 
-  it('stops polling canStop() when the client of a long-poll request disconnects', async () => {
+  it('stops polling when the client of a long-poll request disconnects', async () => {
     let asked = 0
     const member = { members: [1, 2] }
     const canStop = (): Promise<boolean> => {
@@ -86,6 +86,7 @@ describe('the health probe handler', () => {
       member,
       explain: () => ({ serving: true, noLeader: undefined }),
       canStop,
+      reserveStop: canStop,
     })
     const server = createServer(handlers.canStop)
     const port = await listenOn(server)

@@ -31,6 +31,7 @@ import { SameConfiguration } from './same-configuration.ts'
 import { ServesEstablished } from './serves-established.ts'
 import { ServesSoundState } from './serves-sound-state.ts'
 import { SoundConfiguration } from './sound-configuration.ts'
+import { StopsLeaveAQuorum } from './stops-leave-a-quorum.ts'
 import { SurvivesEncoding } from './survives-encoding.ts'
 import { TotalOrder } from './total-order.ts'
 import { VerifiedDisk } from './verified-disk.ts'
@@ -71,6 +72,7 @@ export function allInvariants(): readonly Invariant[] {
     new VerifiedDisk(),
     new RemembersDoubt(),
     new SurvivesEncoding(),
+    new StopsLeaveAQuorum(),
   ]
 }
 
