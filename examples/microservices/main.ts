@@ -18,6 +18,7 @@ const coord = await joinEnsemble({
   peers: peers.split(','),
   secret,
   storage,
+  sessionTimeoutMs: 3000, // shortens the first start and a failover. Keep the default of 10 s in production
   valueEncoding: 'json',
 })
 

@@ -44,7 +44,7 @@ export const simulators: Readonly<Record<string, Simulator>> = {
     seeds: 3,
   },
   remote: {
-    checks: 'remote clients keep their guarantees through failovers, clock drift and replaced state',
+    checks: 'remote clients keep their guarantees through failovers, clock drift, replaced state and new containers',
     tests: ['remote/swarm', 'remote/clock-drift', 'remote/replaced-state', 'remote/shapes'],
     seeds: 2,
   },

@@ -14,7 +14,14 @@ const limits = { frameBytesMax: 1024, dialTimeoutMs: 30_000 }
 describe('a member on the application’s HTTP server', () => {
   it("starts suspended with waitFor: 'start', and becomes ready once the server is listening", async () => {
     const server = createServer()
-    const coord = await joinEnsemble({ name: 'late', listen: { server }, storage: 'memory', secret, waitFor: 'start' })
+    const coord = await joinEnsemble({
+      name: 'late',
+      listen: { server },
+      storage: 'memory',
+      secret,
+      waitFor: 'start',
+      requestTimeoutMs: 60_000,
+    })
     assert.equal(coord.state, 'suspended')
     assert.equal(coord.member.name, 'late')
     assert.equal(coord.member.address, '')

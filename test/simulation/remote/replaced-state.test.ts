@@ -4,6 +4,7 @@
  *
  * The seed schedules the faults: all members are killed, possibly again during the grace period, and restart with an
  * empty disk or a backup; one of three members is killed and its clients fail over; holders stall, resume or die.
+ * In new containers, the members also lose their holder files, and the lock must be granted again within a bound.
  * `SEEDS=500` runs more seeds.
  */
 import assert from 'node:assert/strict'
@@ -71,6 +72,67 @@ describe('a member that restarts with an empty or outdated store', () => {
       assert.deepEqual(contenders.late, [])
     })
   }
+
+  for (const seed of seeds)
+    for (const reachedBy of ['members', 'clients'] as const)
+      it(`waits for ${reachedBy} on other machines if it has no holder file, and then grants locks: seed ${seed}`, async () => {
+        const random = new Random(seed, `new containers, ${reachedBy}`)
+        const join = { sessionTimeoutMs: timeoutMs }
+        const [members, durable] = [random.pick([1, 3]), random.chance(0.5)]
+        const delayMs = { min: 0, max: 5 }
+        await using fleet = await VirtualFleet.start({
+          members,
+          seed,
+          durable,
+          join,
+          delayMs,
+          clockDrift: 0.001,
+          reachedBy,
+        })
+        const { world, machines } = fleet
+        const contenders = new Contenders(fleet, random)
+        const processes = [1, 2, 3].map(() => {
+          const { client, process } = fleet.connect(join)
+          void contenders.contend(client as unknown as Locking, process)
+          return process
+        })
+        if (reachedBy === 'members') {
+          const worker = world.addMachine('worker', false)
+          const founders = machines.map(({ address }) => address)
+          const coord = await fleet.until(world.start(worker, founders, { role: 'observer' }))
+          void contenders.contend(coord as unknown as Locking, worker.process)
+          processes.push(worker.process)
+        }
+        const runFor = async (ms: number, isDone = (): boolean => false): Promise<void> => {
+          for (const end = fleet.now + ms; fleet.now < end && !isDone(); ) {
+            await fleet.advance(random.between(1, 50))
+            assert.ok(contenders.holders.length <= 1, `${contenders.holders.join()} hold the lock at ${fleet.now} ms`)
+          }
+        }
+        const replace = async (replaced: readonly Machine[]): Promise<void> => {
+          for (const machine of replaced) fleet.replace(machine)
+          for (const machine of replaced) {
+            await runFor(random.between(0, 200))
+            void fleet.startMember(machine).catch(() => {})
+          }
+        }
+        for (let step = 0; step < 8; step += 1) {
+          await runFor(random.between(0, 2000))
+          // A holder that is cut off does not learn that its session is lost.
+          for (const process of processes)
+            if (contenders.holders.includes(process.name) || random.chance(0.2)) fleet.separate(process)
+          await replace(members === 3 && random.chance(0.3) ? [random.pick(machines)] : machines)
+          await runFor(random.between(0, timeoutMs))
+          if (random.chance(0.3)) await replace(machines)
+          await runFor(random.between(0, timeoutMs))
+          world.network.heal()
+          // The wait, a session of the same ensemble that must expire, a holder's turn, and the clients' backoff.
+          const before = contenders.taken
+          await runFor(2 * timeoutMs + 3000 + 5000, () => contenders.taken > before)
+          assert.ok(contenders.taken > before, `no lock was granted until ${fleet.now} ms`)
+        }
+        assert.deepEqual(contenders.late, [])
+      })
 
   it('issues increasing fencing tokens even if all three members are restored from backups', async () => {
     await using fleet = await VirtualFleet.start({ members: 3, durable: true })
