@@ -5,7 +5,7 @@
  * carries the current `resourceVersion`. An update also carries the Lease's `uid`, because the API server would
  * otherwise treat the update of a deleted Lease as a create.
  */
-import { withoutUser } from '../../lib/base/errors.ts'
+import { withoutCredentials } from '../../lib/base/errors.ts'
 import { oneLine, printable, shown } from '../../lib/base/foreign-text.ts'
 import type { BootstrapLease } from '../../lib/ports/index.ts'
 import { ApiClient, type ApiResponse } from './api-client.ts'
@@ -76,9 +76,9 @@ export function kubernetesLease(name: string, options: KubernetesLeaseOptions = 
   const [unknown] = Object.keys(others)
   if (unknown !== undefined)
     throw new TypeError(`kubernetesLease has no option ${unknown}; the valid options are 'server' and 'account'`)
-  if (typeof server !== 'string' || !/^https:\/\//i.test(server) || !URL.canParse(server) || server.includes('@'))
+  if (typeof server !== 'string' || !/^https:\/\//i.test(server) || !URL.canParse(server) || /[@?#]/.test(server))
     throw new TypeError(
-      `the server option must be an https: URL without credentials, not ${withoutUser(String(server))}`,
+      `the server option must be an https: URL without credentials, not ${withoutCredentials(String(server))}`,
     )
   if (typeof account !== 'string' || account === '')
     throw new TypeError(`the account option must be the path of a service account directory, not ${shown(account)}`)

@@ -22,5 +22,9 @@ export function credentialIn(environment: NodeJS.ProcessEnv, name: string): stri
   }
 }
 
-/** Redacts user names and passwords from all URLs in a message. */
-export const withoutPasswords = (text: string): string => text.replace(/(?<=\b[a-z][a-z\d+.-]*:\/\/)\S*@/gi, '…@')
+/** Redacts user names, passwords and queries from all URLs in a message. */
+export const withoutPasswords = (text: string): string =>
+  text.replace(/(?<=\b[a-z][a-z\d+.-]*:\/\/)\S+/gi, (rest) => {
+    const [start, query] = [rest.lastIndexOf('@'), rest.indexOf('?')]
+    return `${start === -1 ? '' : '…'}${rest.slice(Math.max(0, start), query === -1 ? undefined : query)}${query === -1 ? '' : '?…'}`
+  })

@@ -14,6 +14,10 @@ export type Admission = (identities: readonly Identity[]) => boolean
 /** Schemes that cannot be required, because clients do not authenticate with them. */
 const unproven: ReadonlySet<string> = new Set(['ip', 'world', 'auth'])
 
+/** Whether `requireAuth` keeps unauthenticated peers out. The schemes `digest` and `scrypt` accept any user and password. */
+export const needsCredentials = (required: readonly RequiredAuth[] | undefined): boolean =>
+  required?.every((requirement) => requirement !== 'digest' && requirement !== 'scrypt') === true
+
 /** Builds the admission check for `requireAuth`. Throws a TypeError for a requirement that no client could meet. */
 export function admissionOf(required: readonly RequiredAuth[] | undefined, certifies: boolean): Admission {
   if (required === undefined) return () => true

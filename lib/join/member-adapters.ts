@@ -47,7 +47,7 @@ export class MemberAdapters {
   useTransport(transport: Transport): Transport {
     const use = this.#use(transport)
     return {
-      exposed: transport.exposed,
+      exposed: transport.exposed !== false,
       get waitingFor() {
         return transport.waitingFor
       },

@@ -3,7 +3,7 @@
  * argument.
  */
 
-import { CoordError, withoutUser } from '../../base/errors.ts'
+import { CoordError, withoutCredentials } from '../../base/errors.ts'
 import { type AclEntry, aclLimits, arePermissions, isShort, isWhole } from '../../core/tree/acl.ts'
 import { type CreateMode, createModes } from '../../core/tree/operation.ts'
 import { assertPath } from '../../core/tree/path.ts'
@@ -88,7 +88,7 @@ export function requirePath(path: unknown, sequential: boolean = false): asserts
 /** Returns an error message for a path with no leading slash, with specific hints for URLs and Windows file paths. */
 function mistakeIn(path: string): string {
   if (/^[a-z]+:\/\//i.test(path))
-    return `${JSON.stringify(withoutUser(path))} is a URL, but a znode path is expected, such as "/orders"`
+    return `${JSON.stringify(withoutCredentials(path))} is a URL, but a znode path is expected, such as "/orders"`
   if (/^[a-z]:[\\/]/i.test(path))
     return `${JSON.stringify(path)} is a Windows file path, but a znode path is expected, such as "/orders"`
   return `${JSON.stringify(path)} must start with a slash: did you mean ${JSON.stringify(`/${path}`)}?`

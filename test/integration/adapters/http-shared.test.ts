@@ -109,8 +109,8 @@ describe('the local credential, which proves that a client runs on the same mach
       const { port } = proxy.address() as AddressInfo
       for (const path of ['', '?ask=overview', '?ask=data&path=/zookeeper', 'x/?ask=overview'])
         assert.equal((await fetch(`http://127.0.0.1:${port}/${path}`)).status, 403, path)
-      const [secret = ''] = await readLocalCredentials(page.port)
-      assert.equal(page.url, `http://127.0.0.1:${page.port}/${secret}/`)
+      // A client of `serveClients` must not send the dashboard's secret to anyone.
+      assert.deepEqual(await readLocalCredentials(page.port), [])
     } finally {
       proxy.close().closeAllConnections()
     }
@@ -118,7 +118,7 @@ describe('the local credential, which proves that a client runs on the same mach
 
   it('is published in /dev/shm if the file system is read-only, as in some containers', async function () {
     if (process.platform !== 'linux') this.skip()
-    const proof = new LocalCredential(2, ['/proc', '/dev/shm'])
+    const proof = new LocalCredential(2, 'machine', ['/proc', '/dev/shm'])
     try {
       assert.equal(proof.matches(await readLocalCredentials(2)), true)
     } finally {
@@ -129,7 +129,7 @@ describe('the local credential, which proves that a client runs on the same mach
 
   it('recreates its files if they are deleted, and updates their mtime on renew()', async function () {
     if (process.platform !== 'linux') this.skip()
-    const proof = new LocalCredential(4)
+    const proof = new LocalCredential(4, 'machine')
     const files = () => ['/tmp', '/dev/shm'].flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
     const own = () => files().filter((file) => file.includes('/embedded-coord-local-4-'))
     try {
@@ -151,7 +151,7 @@ describe('the local credential, which proves that a client runs on the same mach
 
   it('is found even if another user has created many files with similar names', async function () {
     if (process.getuid?.() !== 0) this.skip()
-    const proof = new LocalCredential(3)
+    const proof = new LocalCredential(3, 'machine')
     const planted = Array.from({ length: 20 }, (_, index) => `/tmp/embedded-coord-local-3-0-${index}`)
     try {
       for (const file of planted) {
@@ -167,7 +167,7 @@ describe('the local credential, which proves that a client runs on the same mach
 
   it('is read only from world-readable files, so links to private files are ignored', async function () {
     if (process.platform === 'win32') this.skip()
-    const proof = new LocalCredential(1)
+    const proof = new LocalCredential(1, 'machine')
     const place = join(proof.file ?? '', '..')
     const folder = mkdtempSync(join(place, 'proof-'))
     const secret = 'ab'.repeat(16)

@@ -14,8 +14,8 @@ describe('local credential files', () => {
       folder.at(`embedded-coord-local-${name}-0a1b2c3d`),
     ) as [string, string, string]
     for (const file of [other, left, elsewhere]) writeFileSync(file, 'x')
-    const first = new LocalCredential(7400, [folder.path])
-    const second = new LocalCredential(7400, [folder.path])
+    const first = new LocalCredential(7400, 'machine', [folder.path])
+    const second = new LocalCredential(7400, 'machine', [folder.path])
     try {
       const files = [first.file, second.file, other, left, elsewhere]
       assert.deepEqual(

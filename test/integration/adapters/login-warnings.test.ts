@@ -1,6 +1,6 @@
 /** What the warnings about failed login callbacks quote. */
 import assert from 'node:assert/strict'
-import { runInNewContext } from 'node:vm'
+import { inspect } from 'node:util'
 import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { serveOperatorPage } from '../../../adapters/operator/index.ts'
@@ -41,15 +41,9 @@ for (const [name, login] of Object.entries(logins))
 
     for (const [what, create] of Object.entries({
       'a failed assertion': failedAssertion,
-      'a wrapped assertion': () => new Error(`denied: ${failedAssertion().message}`, { cause: failedAssertion() }),
-      'an assertion among several errors': () => new AggregateError([failedAssertion(), new Error('no session')]),
-      'a wrapper that keeps the assertion in a field': () =>
-        Object.assign(new Error(failedAssertion().message), { originalError: failedAssertion() }),
-      'a renamed assertion': () => Object.assign(failedAssertion(), { name: 'Error' }),
-      'the settled results of several checks': () =>
-        new Error('denied', { cause: [{ status: 'rejected', reason: failedAssertion() }] }),
-      'an assertion from another realm': () =>
-        runInNewContext('Object.assign(new Error(secret), { name: "AssertionError" })', { secret }),
+      'the message of any error': () => new Error(`expected ${secret}`),
+      'a cause': () => new Error('denied', { cause: failedAssertion() }),
+      'one of several errors': () => new AggregateError([failedAssertion(), new Error('no session')]),
     }))
       it(`does not quote the secret in ${what}`, async () => {
         const warning = await warningFor(create())
@@ -57,9 +51,20 @@ for (const [name, login] of Object.entries(logins))
         assert.doesNotMatch(warning, new RegExp(secret))
       })
 
-    it(name === 'a scheme' ? 'has the code and place of any other error' : 'quotes any other error', async () => {
+    it('has the code and place of the error', async () => {
       const error = Object.assign(new Error('relation "users" does not exist'), { code: '42P01' })
-      const expected = name === 'a scheme' ? /: Error, 42P01, at [^"]+$/ : /relation "users" does not exist/
-      assert.match(await warningFor(Object.assign(error, { cause: error })), expected)
+      assert.match(await warningFor(Object.assign(error, { cause: error })), /: Error, 42P01, at [^"]+$/)
     })
   })
+
+describe('the error of a client whose function for credentials fails', () => {
+  for (const option of ['token', 'headers'])
+    it(`does not quote the error of ${option}`, async () => {
+      await using coord = await joinEnsemble()
+      const { address } = await serveClients(coord, { port: 0, authenticate: () => ({}) })
+      const fail = (): Promise<never> => Promise.reject(new RangeError(`cannot refresh ${secret}`))
+      const error = await connect(address, { [option]: fail, connectTimeoutMs: 2000 }).catch((failure) => failure)
+      assert.match(error.message, new RegExp(`the ${option} function failed: RangeError`))
+      assert.doesNotMatch(inspect(error), new RegExp(secret))
+    })
+})

@@ -94,7 +94,8 @@ describe('store directory protection', () => {
         const umask = process.umask()
         for (const path of [directory(), volume]) await written(kind.create(path))
         const modes = [directory(), volume].map((path) => fs.statSync(path).mode & 0o7777)
-        assert.deepEqual([...modes, process.umask()], [0o700, 0o2775, umask])
+        // The files of FileStorage are private themselves, whereas those of LevelDB follow the umask.
+        assert.deepEqual([...modes, process.umask()], [0o700, kind.name === 'FileStorage' ? 0o2775 : 0o2770, umask])
       })
 
       const logFiles = (): string[] => readdirSync(directory()).filter((name) => kind.logFile.test(name))

@@ -36,9 +36,18 @@ describe("a member under Node's permission model", () => {
   })
 
   it('starts with a warning if it may listen on a port but may not read /dev/shm', async () => {
-    const { stdout, stderr } = await run(network, 'port', `${(await freePorts(1))[0]}`)
+    const { stdout, stderr } = await run(
+      [...network, '--allow-fs-read=/proc/self/net/*'],
+      'port',
+      `${(await freePorts(1))[0]}`,
+    )
     assert.equal(stdout, 'locked')
     assert.match(stderr, /cannot read the lock holder records in \/dev\/shm/)
+  })
+
+  it('names the file that it needs to listen without a secret', async () => {
+    const { stdout } = await run(network, 'port', `${(await freePorts(1))[0]}`)
+    assert.match(stdout, /allow this process to read \/proc\/self\/net\/\*, or set a secret/)
   })
 
   it('reports which file system permissions the `share` option requires', async function () {

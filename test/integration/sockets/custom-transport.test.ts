@@ -125,20 +125,13 @@ describe('an exposed custom transport without a secret', () => {
   const tls = { key: 'key', cert: 'cert', ca: 'ca' }
   const certified = { connection: () => ({ certificate: { names: 'a, b', isFor: () => true } }) }
 
-  /** Joins two members, and returns the number of each one's warnings about authentication. */
-  async function warningCounts(world: World, wrapping: Wrapping, options: JoinOptions): Promise<number[]> {
+  function joinTwo(world: World, wrapping: Wrapping, options: JoinOptions): Promise<unknown>[] {
     const network = new MemoryNetwork()
     const peers = [randomUUID(), randomUUID()]
-    const coords = await Promise.all(
-      peers.map((name) => {
-        const transport = wrappedTransport(network.transport(name), { exposed: true, ...wrapping })
-        return world.join({ name, peers, transport, ...options })
-      }),
-    )
-    const warnings = coords.map((coord) => warningsOf(coord))
-    // Each member also warns that there are two voters.
-    await until('the warnings arrive', () => warnings.every((each) => each.some((text) => /two voters/i.test(text))))
-    return warnings.map((each) => each.filter((text) => text.includes('has no certificate')).length)
+    return peers.map((name) => {
+      const transport = wrappedTransport(network.transport(name), { exposed: true, ...wrapping })
+      return world.join({ name, peers, transport, storage: 'memory', ...options })
+    })
   }
 
   it('is refused with an error that does not recommend tls', async () => {
@@ -146,19 +139,18 @@ describe('an exposed custom transport without a secret', () => {
     await refusesMisuse(/^(?!.*tls).*set secret/, joinEnsemble({ peers: ['a'], transport, storage: 'memory' }))
   })
 
-  test('warns once if tls is set and a connection has no certificate', async (world) => {
-    assert.deepEqual(await warningCounts(world, {}, { tls }), [1, 1])
+  test('closes a connection without a certificate, although tls is set', async (world) => {
+    const joins = joinTwo(world, {}, { tls, joinTimeoutMs: 1000 })
+    await Promise.all(joins.map((joining) => assert.rejects(joining, /the connection has no certificate/)))
   })
 
-  test('does not warn if it reports certificates', async (world) => {
-    assert.deepEqual(await warningCounts(world, certified, { tls, verifyNames: true }), [0, 0])
+  test('joins if it reports certificates', async (world) => {
+    assert.equal((await Promise.all(joinTwo(world, certified, { tls }))).length, 2)
   })
 
-  test('warns if it does not say whether it is exposed', async (world) => {
-    using warnings = capturedWarnings()
+  it('includes one that does not say whether it is exposed', async () => {
     const transport = { ...wrappedTransport(new MemoryNetwork().transport('a')), exposed: undefined as never }
-    await world.join({ peers: ['a'], transport })
-    assert.ok(warnings.messages.some((message) => message.includes('lacks the property exposed')))
+    await refusesMisuse(/set secret.*exposed: false/, joinEnsemble({ peers: ['a'], transport, storage: 'memory' }))
   })
 })
 

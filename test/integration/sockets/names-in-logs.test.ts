@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
+import { MemoryNetwork } from 'embedded-coord/adapters/transport-memory'
 import { connectZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
 import { warningsOf } from '../../support/coords.ts'
@@ -32,15 +33,38 @@ describe('a member’s log messages', () => {
   })
 
   it('do not reveal the password in an invalid address', async () => {
-    const wrong = ['zk://ann:secret@host:2181', 'ann:secret@host:2181', 'host,ann:secret@host', '//ann:secret@host/x']
+    const wrong = [
+      'zk://ann:secret@host:2181',
+      'ann:secret@host:2181',
+      'host,ann:secret@host',
+      '//ann:secret@host/x',
+      'zk://host/?token=secret',
+      'host:2181?token=secret',
+      'zk://host?to=a@b&token=secret',
+      'zk://ann:secret?@host',
+      'zk://host#secret',
+    ]
     for (const address of wrong) {
       for (const error of await Promise.all([
         connectZooKeeper(address, { connectTimeoutMs: 1 }).catch((reason: unknown) => reason),
         connect(address, { connectTimeoutMs: 1 }).catch((reason: unknown) => reason),
+        joinEnsemble({ listen: { port: 0 }, storage: 'memory', peers: [address] }).catch((reason: unknown) => reason),
       ])) {
         assert.ok(error instanceof TypeError, `${address}: ${String(error)}`)
         assert.doesNotMatch(error.message, /secret/)
       }
     }
+  })
+
+  it("do not reveal the credentials in a custom transport's address, which is rejected", async () => {
+    const transport = Object.assign(new MemoryNetwork().transport('a'), {
+      normalize(address: string): string {
+        if (!address.startsWith('amqp:')) throw new TypeError(`cannot use ${address}`)
+        return address
+      },
+    })
+    for (const address of ['amqp://ann:secret@broker/a', 'amqp://broker/a?token=secret', 'mqtt://ann:secret@broker/a'])
+      for (const options of [{ peers: [address] }, { advertise: address }])
+        await assert.rejects(joinEnsemble({ transport, ...options }), /^TypeError: (?!.*secret).*:\/\/broker\/a/)
   })
 })

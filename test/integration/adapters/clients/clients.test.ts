@@ -162,7 +162,7 @@ describe('connect', () => {
       await rejectsWithCause(
         {
           code: 'COORD_TIMEOUT',
-          message: /token function failed: the vault is sealed/,
+          message: /token function failed: Error, at token/,
         },
         (connectTimeoutMs) => connect(address, { token, connectTimeoutMs }),
       )
@@ -234,7 +234,7 @@ describe('serveClients', () => {
         await assert.rejects(connect(address), { code: 'COORD_AUTH_FAILED', message: /^((?!database).)*$/ })
       assert.equal(failures, 5)
       assert.equal(warnings.length, 1)
-      assert.match(warnings[0] ?? '', /the database is gone/)
+      assert.match(warnings[0] ?? '', /callback failed: Error, at fail/)
     })
   })
 

@@ -32,7 +32,7 @@ describe('a token', () => {
       await reasonOf(connect(`ftp://127.0.0.1/?token=${token}`)),
       await reasonOf(new Tokens(() => ({ token }) as never, coord.hosting.clock).refresh()),
     ]
-    assert.match(warnings.join(), /has expired/)
+    assert.match(warnings.join(), /the authenticate callback failed: Error/)
     assert.doesNotMatch(inspect([errors, warnings]), /s3cr3t/)
   })
 })

@@ -108,9 +108,9 @@ describe('the dashboard handler', () => {
       const warned = once(process, 'warning') as Promise<Error[]>
       const answer = await ask(`${failing}?ask=overview`)
       assert.equal(answer.status, 500)
-      // The error goes to the application's log, and must not leak to visitors.
+      // The error's outline goes to the application's log, and must not leak to visitors.
       assert.doesNotMatch(answer.text, /session store/)
-      assert.match((await warned)[0]?.message ?? '', /the session store is down/)
+      assert.match((await warned)[0]?.message ?? '', /callback failed: Error, at authorize/)
       assert.equal((await ask(wrong)).status, 500)
       assert.match(messageOf(await ask(wrong)), /authorize must return 'look', 'change', /)
     })
@@ -301,6 +301,13 @@ describe('the dashboard handler', () => {
         assert.equal((await ask(`${url}?ask=data&path=/config`)).status, 403)
       }
       assert.throws(() => operatorPage(coord, { values: { without: 'card' } as never }), /a list of names/)
+    })
+
+    it("hides the credentials in a service's URL together with the values", async () => {
+      await using _ = await coord.services.register('cache', { url: 'https://app:hunter2@cache.invalid:6380' })
+      const { text } = await ask(`${await served('look', { values: false })}?ask=work`)
+      assert.match(text, /https:\/\/cache\.invalid:6380/)
+      assert.doesNotMatch(text, /hunter2/)
     })
 
     it('hides a binary job value only if it has fields to redact', async () => {

@@ -278,7 +278,7 @@ describe('with a busy libuv thread pool', () => {
 
   it('peers and local credentials are read from their files', async () => {
     fs.writeFileSync(folder.at('peers'), 'ws://a:1\n')
-    const credential = new LocalCredential(1)
+    const credential = new LocalCredential(1, 'machine')
     try {
       await using _ = block()
       assert.deepEqual(await fileDiscovery(folder.at('peers')).find(new AbortController().signal), ['ws://a:1'])

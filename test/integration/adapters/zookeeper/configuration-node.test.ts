@@ -91,7 +91,7 @@ describe('the /zookeeper/config node', () => {
 
   it('lists the client address of a standalone member and has no children', async () => {
     await using coord: Coord = await joinEnsemble({ name: 'alone' })
-    await using gateway = await serveZooKeeper(coord, { port: 0, host: '0.0.0.0' })
+    await using gateway = await serveZooKeeper(coord, { port: 0, host: '0.0.0.0', allowAnyone: true })
     await using client = await ZkClient.connect(gateway.port)
     assert.deepEqual(served(await read(client)), [`localhost:${gateway.port}`])
     assert.deepEqual((await client.expect('getChildren', { path: node, watch: false })).children, [])
