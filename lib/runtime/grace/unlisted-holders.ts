@@ -62,6 +62,7 @@ export class UnlistedHolders {
   onCoreStarted(peer: Peer): void {
     this.#core = { peer, startedAt: awakeNow(this.#options.clock) }
     this.#begin()
+    this.enforce()
   }
 
   onServerForOtherMachines(): void {
@@ -106,8 +107,6 @@ export class UnlistedHolders {
       },
     }
     this.#running = { wait, ended: ended.promise }
-    // A serving member is suspended only at the first ephemeral node, so that its other calls continue.
-    if (!peer.status.serving) this.enforce()
   }
 
   get #ensembleAgeMs(): number {
