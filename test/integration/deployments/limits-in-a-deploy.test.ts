@@ -63,7 +63,7 @@ describe('a rate limit in a clean deploy', () => {
 
   for (const leader of ['member-1', 'member-2'])
     test(`serves a process whose shared member-1 moves, if ${leader} leads three machines`, async (world) => {
-      const { first, options } = await found(world, { share: world.folder() })
+      const { first, options } = await found(world, { share: world.folder(), storage: undefined })
       await first.transferLeadership(leader)
       await until('it may stop', () => first.canStop())
       await assertUndisturbed(await world.join(options), () => first.close())
