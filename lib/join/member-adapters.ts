@@ -3,10 +3,13 @@
  * at the same time or one after another, so each member gets its own view of the adapter. A view closes the adapter at
  * most once, and forwards no more work afterwards: a join that has timed out may still be starting during its retry.
  */
+import cluster from 'node:cluster'
 import { builtInAdapters } from '../base/built-in-adapters.ts'
-import { CoordError } from '../base/errors.ts'
+import { CoordError, hasCode } from '../base/errors.ts'
+import type { Clock } from '../ports/clock.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Transport } from '../ports/transport.ts'
+import { sleep } from '../system/sleep.ts'
 
 type Adapter = Storage | Transport
 
@@ -20,19 +23,32 @@ interface Users {
 
 const usersOf = new WeakMap<Adapter, Users>()
 
+/** PM2 reloads a `node:cluster` worker by starting its replacement first, and stops the old one 3 to 5 s later. */
+const reloadWaitMs = 8000
+const reloadRetryMs = 100
+
 export class MemberAdapters {
   /** Set when the join has succeeded. */
   hasJoined = false
   readonly #uses: Use[] = []
 
   /** Throws `COORD_STORE_LOCKED` if `storage` is a built-in store that another member uses. */
-  useStorage(storage: Storage): Storage {
+  useStorage(storage: Storage, clock: Clock): Storage {
     const use = this.#use(storage)
+    const lockedUntil = cluster.isWorker ? clock.now() + reloadWaitMs : Number.NEGATIVE_INFINITY
+    const open: Storage['open'] = (take) =>
+      use
+        .call(() => storage.open(take))
+        .catch(async (error: unknown) => {
+          if (!hasCode(error, 'COORD_STORE_LOCKED') || clock.now() >= lockedUntil) throw error
+          await sleep(clock, reloadRetryMs)
+          return open(take)
+        })
     const view: Storage = {
       get durable() {
         return storage.durable
       },
-      open: (take) => use.call(() => storage.open(take)),
+      open,
       commit: (change) => use.call(() => storage.commit(change)),
       close: () => use.close(this.hasJoined),
     }
