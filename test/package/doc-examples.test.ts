@@ -15,6 +15,7 @@ import { EmptyFolder } from '../repo/docs/pasted.ts'
 import {
   documentedOutput,
   ended,
+  homeAt,
   readmePrograms,
   runTogether,
   type TogetherProgram,
@@ -94,7 +95,7 @@ describe('the documentation', () => {
       const file = language === 'ts' ? bundle.programOf(sourceOf(name)) : empty.paste(name, ready.code)
       const COORD_DIR = join(dirname(file), `${name}-coord`)
       const run = (args: readonly string[], env: Record<string, string>): ChildProcess =>
-        start([file, ...args], dirname(file), { ...env, COORD_DIR })
+        start([file, ...args], dirname(file), { ...homeAt(dirname(file)), ...env, COORD_DIR })
       if (processes > 1) return await runTogether(ready, run)
       const { code, output } = await ended(run([], {}))
       assert.equal(code, 0, output)
@@ -112,7 +113,9 @@ describe('the documentation', () => {
     const cli = async (...words: string[]): Promise<string> =>
       (await ended(start([tool, ...words], root, { COORD_PEERS }))).output
     const startAll = async (cwd: string): Promise<ChildProcess[]> => {
-      const members = ports.map((port) => children.add(start([file, `m${port}`, `${port}`], cwd)))
+      const members = ports.map((port) =>
+        children.add(start([file, `m${port}`, `${port}`], cwd, homeAt(dirname(file)))),
+      )
       const outputs = members.map((member) => outputOf(member))
       await until('all have joined', () => outputs.every((output) => output().includes('has joined')), 40_000)
       return members

@@ -31,7 +31,7 @@ const manualSamples: Readonly<Record<string, { readonly code: string; readonly r
       import { joinEnsemble } from 'embedded-coord'
       import express from 'express'
       const app = express().get('/', (request, response) => response.end())
-      let peers, secret
+      let peers, secret, storage
       ${relocate(snippetOf('docs/guides/frameworks.md', 'Express'), { 'listen(port)': `listen(${loopback})` })}`,
   },
   'Socket.IO server': {

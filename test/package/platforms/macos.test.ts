@@ -6,7 +6,14 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { ended, readmePrograms, runTogether, withFreePorts, withoutSlowJoinWarning } from '../../repo/docs/together.ts'
+import {
+  ended,
+  homeAt,
+  readmePrograms,
+  runTogether,
+  withFreePorts,
+  withoutSlowJoinWarning,
+} from '../../repo/docs/together.ts'
 import { installPacked } from '../../support/install.ts'
 
 const folders = [
@@ -50,7 +57,7 @@ describe('the package on simulated macOS', () => {
       writeFileSync(join(folder, file), ready.code)
       if (program.processes > 1) await runTogether(ready, (args, env) => start([file, ...args], folder, env))
       else {
-        const { code, output } = await ended(start([file], folder))
+        const { code, output } = await ended(start([file], folder, homeAt(folder)))
         assert.deepEqual([code, withoutSlowJoinWarning(output)], [0, program.output])
       }
     }

@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
-import { readmePrograms, runTogether, withFreePorts, withoutSlowJoinWarning } from '../../repo/docs/together.ts'
+import { homeAt, readmePrograms, runTogether, withFreePorts, withoutSlowJoinWarning } from '../../repo/docs/together.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
 import { crashHandlerSuite } from './crash-handlers.ts'
@@ -54,7 +54,9 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
         runs.push(runTogether(ready, (args, env) => project.spawn([...start, ...args], env, directory)))
       else
         runs.push(
-          project.run(start, {}, directory).then((printed) => assert.equal(withoutSlowJoinWarning(printed), output)),
+          project
+            .run(start, homeAt(directory), directory)
+            .then((printed) => assert.equal(withoutSlowJoinWarning(printed), output)),
         )
     }
     await Promise.all(runs)

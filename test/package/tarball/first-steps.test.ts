@@ -8,6 +8,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   ended,
+  homeAt,
   readmePrograms,
   runTogether,
   type TogetherProgram,
@@ -66,7 +67,7 @@ describe("the README's quick start programs", () => {
             })
           if (processes > 1) await runTogether(ready[index] as TogetherProgram, start)
           else {
-            const { code, output: printed } = await ended(start([]))
+            const { code, output: printed } = await ended(start([], homeAt(folder)))
             assert.deepEqual([code, withoutSlowJoinWarning(printed)], [0, output])
           }
         }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { basename } from 'node:path'
 import { until } from '../../integration/sockets/fixture.ts'
 import { outputOf } from '../../support/children.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -39,6 +38,9 @@ export const readmePrograms: readonly ReadmeProgram[] = [
 export const withoutSlowJoinWarning = (output: string): string =>
   output.replaceAll(/^\(node:\d+\) \[COORD_WARN_STILL_WAITING\] .*\n(?:\(Use `\w+ --trace-warnings .*\n)?/gm, '')
 
+/** The variables that make `folder` the home directory, in which the README's programs keep their data. */
+export const homeAt = (folder: string): Record<string, string> => ({ HOME: folder, USERPROFILE: folder })
+
 export async function withFreePorts(code: string, processes: number): Promise<TogetherProgram> {
   const ports = await freePorts(processes)
   return { code: code.replaceAll(/\b740([1-9])\b/g, (port, index) => `${ports[index - 1] ?? port}`), ports }
@@ -57,11 +59,10 @@ export async function runTogether(
   const said: string[] = []
   const members = new Map(
     ports.map((port, index) => {
-      // The name decides the member's directory, which must be new.
-      const NAME = `${basename(folder.path)}-${index + 1}`
+      const NAME = `member-${index + 1}`
       const member = start([NAME, `${port}`], {
         NAME,
-        COORD_DIR: folder.at('coord'),
+        ...homeAt(folder.path),
         COORD_SECRET: 'of the test of the docs',
       })
       member.stdout?.on('data', (data) => said.push(...`${data}`.trim().split('\n')))
