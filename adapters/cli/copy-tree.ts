@@ -71,6 +71,7 @@ interface NodeContent {
   readonly data: Uint8Array | undefined
   readonly stat: Stat
   readonly acl: readonly AclEntry[]
+  readonly storedAcl?: readonly AclEntry[] | undefined
 }
 
 /** A node of the source, and its counterpart at the target. */
@@ -264,7 +265,7 @@ class TreeCopy {
     // not get the root's ACL.
     if (node.path === '' && parentOf(target) !== '/' && (await to.exists(parentOf(target))) === undefined)
       await to.create(parentOf(target), undefined, { parents: true }).catch(ignoring('COORD_NODE_EXISTS'))
-    const options = { acl: aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
+    const options = { acl: source.storedAcl ?? aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
     // A recipe's session marks its containers, so that they stay once the application gives them a value or an ACL.
     const creator = kind.isRecipeParent === true ? to.recipeContext().session : to
     if (there === undefined) await creator.create(target, data, options)
@@ -341,8 +342,8 @@ const writesBetween = (source: NodeContent, there: NodeContent): number =>
   Math.max(isSameData(source.data, there.data) ? 0 : 1, versionSteps(source.stat, there.stat))
 
 async function contentOf(client: TreeSource, path: string): Promise<NodeContent> {
-  const [{ data, stat }, { acl }] = await Promise.all([client.getData(path), client.getAcl(path)])
-  return { data, stat, acl }
+  const [{ data, stat }, { acl, storedAcl }] = await Promise.all([client.getData(path), client.getAcl(path)])
+  return { data, stat, acl, storedAcl }
 }
 
 /** Compares two values. A node without data differs from a node with empty data. */

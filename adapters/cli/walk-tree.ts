@@ -11,7 +11,12 @@ import type { AclEntry, Quota, Stat } from '../../lib/index.ts'
 export interface TreeSource {
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>
   getData(path: string): Promise<{ readonly data: Uint8Array | undefined; readonly stat: Stat }>
-  getAcl(path: string): Promise<{ readonly acl: readonly AclEntry[]; readonly stat: Stat }>
+  /** A backup also has `storedAcl`, with which the copy of a node that inherits its ACL goes on inheriting. */
+  getAcl(path: string): Promise<{
+    readonly acl: readonly AclEntry[]
+    readonly stat: Stat
+    readonly storedAcl?: readonly AclEntry[] | undefined
+  }>
   getMode(path: string): Promise<Pick<NodeModeInfo, 'mode' | 'ttlMs'> & { readonly isRecipeParent?: boolean }>
   getQuota(path: string): Promise<Quota | undefined>
 }

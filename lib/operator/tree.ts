@@ -3,6 +3,7 @@
 import { ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
 import { maskedAcl } from '../core/tree/acl.ts'
+import { withoutMark } from '../core/tree/inherited-acl.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
 import type { Stat } from '../core/tree/stat.ts'
 import type { Operating } from '../ports/operating.ts'
@@ -47,7 +48,7 @@ export async function nodeAt(
     stat: statOf(stat),
     mode,
     ttlMs,
-    acl,
+    acl: withoutMark(acl),
     changedBy: operating && (await writerOf(operating, path, stat.mzxid)),
     owner: operating && stat.ephemeralOwner !== 0n ? processOf(operating, stat.ephemeralOwner) : undefined,
   }

@@ -15,11 +15,6 @@ const exceptions: readonly (readonly [file: string, expression: RegExp, reason: 
   ['adapters/operator/handler.ts', /\?(.*)$/s, 'the first attempt always matches'],
   ['adapters/storage-level/opening.ts', /ignoring error.*?(IO error: .*?(\d+\.log): .*)/i, "LevelDB's own log"],
   ['adapters/storage-shared/space.ts', /^\s*0\s+0\s/m, 'a file in /proc'],
-  [
-    'lib/base/errors.ts',
-    /^([a-z][a-z\d+.-]*:\/\/|\/+)?.*@/is,
-    'slow only on leading slashes, in an address from an option',
-  ],
   ['lib/base/text-file.ts', /[\r\n]+$/, 'the file that contains the secret'],
   ['lib/core/zab/configuration.ts', /^(?:\w+:\/\/)?(.*?)(?::(\d+))?(?:\/.*)?$/, "a member's address"],
 ]

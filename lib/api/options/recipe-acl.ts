@@ -6,7 +6,7 @@ import { forwarding, isPlain } from './checks.ts'
 export interface RecipeAcl {
   /**
    * The ACL of the nodes that the recipe creates, which controls access to the recipe's locks, items and registrations.
-   * Defaults to the client's `recipeAcl`.
+   * Defaults to the client's `recipeAcl`. Without either, the nodes inherit their parent's ACL and follow its changes.
    *
    * A job that a worker may not read is offered to another worker. That delays the job by a second, and uses up no
    * attempt. The retry of a job with an ACL of its own may return to the worker that has failed it.

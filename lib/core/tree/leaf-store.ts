@@ -124,6 +124,14 @@ export class LeafStore {
     return this.#acls.get(address)
   }
 
+  /** Changes a leaf's ACL in place. `frozen` is as for `add`. */
+  replaceAcl(address: Address, acl: Acl, frozen: number): void {
+    const { bytes, size } = this.#blockAt(address)
+    bytes.view.setUint32(startOf(address, size) + slotHead.frozen, frozen)
+    if (acl === undefined) this.#acls.delete(address)
+    else this.#acls.set(address, acl)
+  }
+
   /** The length of the leaf's data in bytes. */
   dataLengthAt(address: Address): number {
     const { bytes, size } = this.#blockAt(address)

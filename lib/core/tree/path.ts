@@ -96,3 +96,10 @@ export function nameOf(path: string): string {
 export function joinPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`
 }
+
+/** The children of a configuration that hold its revisions and its rollout. Both names are reserved everywhere. */
+export const historyName = '.history'
+export const rollOutName = '.rollout'
+
+/** The parent node of the operator audit log (lib/operator/audit-log.ts). Every operator change updates its mtime. */
+export const auditLogPath = '/zookeeper/journal'

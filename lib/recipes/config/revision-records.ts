@@ -8,7 +8,7 @@ import { fromJson } from '../common/json.ts'
 import type { HandleOptions } from '../common/options.ts'
 import { checkAudience, type RollOutAudience } from './rollout.ts'
 
-export { historyName, rollOutName } from '../../core/config/copied-keys.ts'
+export { historyName, rollOutName } from '../../core/tree/path.ts'
 
 /** Encoded values by key. Undefined means that the key has no value. */
 export type Values = ReadonlyMap<string, Uint8Array | undefined>

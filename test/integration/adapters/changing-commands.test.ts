@@ -57,6 +57,11 @@ const table: Readonly<Record<string, Row>> = {
     valid: 'revert /settings/limit 1',
     wrongState: ['revert /settings/limit 9', 'notFound', /no change 9/],
   },
+  'inherit-acl PATH': {
+    unknown: ['inherit-acl /setings', 'notFound', /setings/],
+    valid: 'inherit-acl /settings',
+    wrongState: ['inherit-acl /settings', 'rejected', /open to everyone/],
+  },
   'jobs NAME retry': {
     unknown: ['jobs invoices retry', 'notFound', inNamespace],
     valid: 'jobs mails retry broken',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { run } from '../../../adapters/cli/run.ts'
 import { serveOperatorPage } from '../../../adapters/operator/index.ts'
-import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { type Coord, joinEnsemble, READ_ACL } from '../../../lib/index.ts'
 import type { JobRun } from '../../../lib/recipes/jobs/jobs.ts'
 import { until } from '../../integration/sockets/fixture.ts'
 import { textOf } from './pages.ts'
@@ -119,6 +119,8 @@ describe('CLI and dashboard JSON output @slow', () => {
     await print('create PATH', 'create', '/config/limit', '5')
     await print('set PATH', 'set', '/config/limit', '6', '--reason', 'spam')
     await print('rm PATH', 'rm', '/config/limit')
+    await coord.create('/read-only', undefined, { acl: READ_ACL })
+    await print('inherit-acl PATH', 'inherit-acl', '/read-only')
     for (const command of ['status', 'why', 'who', 'sessions', 'processes', 'events', 'history', 'jobs'])
       await print(command, command)
     for (const command of ['can-stop', 'voters', 'ls', 'tree', 'du']) await print(command, command)

@@ -3,7 +3,7 @@
  * a result or a `CoordError` promptly, without stalling the member's event loop.
  */
 import assert from 'node:assert/strict'
-import { CoordError, joinEnsemble } from 'embedded-coord'
+import { CoordError, digestId, joinEnsemble } from 'embedded-coord'
 import { type SessionStore, sessionStore } from 'embedded-coord/adapters/session-store'
 import { Operator } from '../../../lib/operator/operator.ts'
 import { idOfJob, nodeOfJob } from '../../../lib/recipes/jobs/jobs-tree.ts'
@@ -80,7 +80,9 @@ const paths = [
 describe('malformed data in recipe nodes @slow', () => {
   for (const [name, content] of Object.entries(contents))
     it(`does not crash or stall any recipe or operator call that reads it: ${name}`, async () => {
-      await using coord = await joinEnsemble({ valueEncoding: 'json' })
+      await using coord = await joinEnsemble({ valueEncoding: 'json', superDigest: digestId('super', 'pw') })
+      // Only a superuser can write to the audit log.
+      await coord.addAuth('digest', 'super:pw')
       const { session } = coord.recipeContext()
       const data = new TextEncoder().encode(content.slice(0, 1_000_000))
       for (const path of paths)

@@ -1,9 +1,11 @@
 /** Key-value stores in the replicated state, including operations that the recipe never sends. */
+
 import assert from 'node:assert/strict'
 import { KeyValueStores } from '../../../../lib/core/key-value/key-value-stores.ts'
 import { actions, commandsMax, type KeyCommand, outcomes } from '../../../../lib/core/key-value/protocol.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
+import { exactMark } from '../../../../lib/core/tree/inherited-acl.ts'
 import { type DecideOperation, ttlMsMax } from '../../../../lib/core/tree/operation.ts'
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
 import { Random } from '../../../../lib/testing/random.ts'
@@ -129,7 +131,7 @@ describe('the keyValue operation', () => {
     run(fixture, set('inherits', '1'))
     fixture.do({ ...operationOf([set('own', '1'), set('inherits', '2', { ttlMs: 5_000 })]), acl: allowing('r') })
     const aclOf = (name: string) => fixture.state.tree.existing(`/store/${name}`).acl
-    assert.deepEqual([aclOf('inherits'), aclOf('own')], [allowing('cdw'), allowing('r')])
+    assert.deepEqual([aclOf('inherits'), aclOf('own')], [[exactMark, ...allowing('cdw')], allowing('r')])
   })
 
   it('refuses to clear a store unless the session has permission to delete every node in it', () => {

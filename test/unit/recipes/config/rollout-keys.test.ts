@@ -82,8 +82,8 @@ describe('a rollout that a publisher may not read', () => {
   it("reveals nothing if its keys have the root's ACL, and is then cancelled in doubt", async () => {
     await coord.setAcl('/c', aclOf('owner'))
     await tree.rollOut({ '': 2, secret: 2 }, everyone)
-    assert.equal(await hashes(), undefined)
     await coord.setAcl('/c', aclOf('owner', 'guest'))
+    assert.equal(await hashes(), undefined)
     await (await guest.cache('/c')).set(3)
     assert.deepEqual(await ownersValues(''), [3])
   })

@@ -92,7 +92,7 @@ describe('a copy of a configuration value', () => {
     await secrets.publish({ password: 2, key: undefined })
     await flags.publish({ flag: undefined })
     await operator.workAction('/c', 'rollBack', { id: `${good}` })
-    assert.deepEqual(await readableBy('guest'), ['/c/flag', '/c/.history/r-0000000001', '/c/.history/r-0000000003'])
+    assert.deepEqual(await readableBy('guest'), ['/c/flag'])
   })
 
   it("is no more open than the recipe's ACL either", async () => {
@@ -412,16 +412,12 @@ describe('a copy of a configuration value', () => {
     })
 
   for (const excess of [0, 1])
-    it(`is ${excess ? 'open, with one warning, above' : 'protected at'} the limit of masked entries`, async () => {
+    it(`is ${excess ? 'rejected above' : 'protected at'} the limit of masked entries`, async () => {
       const readers = Array.from({ length: sourceEntriesMax - team.length + excess }, (_, id) => entry(`u${id}`, 'r'))
       await coord.create('/c/key', 1, { acl: [...team, ...readers] })
       const tree = await (await sessionOf('deploy')).treeCache('/c')
-      const codes: unknown[] = []
-      const note = (warning: Error & { code?: string }): number => codes.push(warning.code)
-      process.on('warning', note)
-      for (const key of [2, 3]) await tree.publish({ key })
-      const { length } = await readableBy('guest').finally(() => process.off('warning', note))
-      assert.deepEqual([length, codes.filter((code) => code === 'COORD_WARN_OPEN_COPY').length], [2 * excess, excess])
+      assert.equal(await codeOf(tree.publish({ key: 2 })), excess ? 'COORD_INVALID_ACL' : 'done')
+      assert.deepEqual([tree.get('key'), await readableBy('guest')], [excess ? 1 : 2, []])
     })
 
   it("reveals no password hash, and no ACL from outside a client's root", async () => {

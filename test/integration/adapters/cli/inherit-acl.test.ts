@@ -1,0 +1,104 @@
+/** How the commands treat inherited ACLs. */
+import assert from 'node:assert/strict'
+import { type Client, type Coord, digestId, joinEnsemble, OPEN_ACL } from '../../../../lib/index.ts'
+import { otherClient } from '../../../support/other-client.ts'
+import { folderFor } from '../../../support/temp-folder.ts'
+import { runCli } from '../run-cli.ts'
+
+const aclOf = (...users: string[]) =>
+  users.map((user) => ({ scheme: 'digest', id: digestId(user, 'pw'), permissions: 'cdrwa' }))
+
+describe('inherited ACLs in the CLI', () => {
+  const folder = folderFor('each')
+  let coord: Coord<unknown>
+  const cli = (line: string) => runCli(line.split(' '), { COORD_PEERS: coord.member.address })
+  const aclsAt = (...paths: string[]) => Promise.all(paths.map(async (path) => (await coord.getAcl(path)).acl))
+
+  beforeEach(async () => {
+    coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', valueEncoding: 'json' })
+    await coord.addAuth('digest', 'owner:pw')
+  })
+
+  afterEach(() => coord.close())
+
+  it('inherit-acl protects the open nodes, and leaves the ACLs that the application has chosen', async () => {
+    await coord.create('/p/chosen/below', 0, { parents: true })
+    await coord.setAcl('/p/chosen', OPEN_ACL)
+    await coord.create('/p/own', 0, { acl: aclOf('owner', 'ann') })
+    await coord.create('/p/same', 0, { acl: aclOf('owner') })
+    const item = '/p/queue/items/i-0000000000'
+    await coord.queue('/p/queue').put(1)
+    assert.match((await cli('inherit-acl /p')).error, /\/p is open to everyone: give it an ACL first/)
+    await coord.setAcl('/p', aclOf('owner'))
+
+    const listed = ['/p/queue', '/p/same', '/p/queue/items', item, 'dry run, nothing was written; would change 4 nodes']
+    assert.equal((await cli('inherit-acl /p --dry-run')).out, `${listed.join('\n')}\n`)
+    assert.equal((await cli('inherit-acl / --dry-run')).out, `${listed.join('\n')}\n`)
+    assert.deepEqual(await aclsAt(item), [OPEN_ACL])
+    assert.equal((await cli('inherit-acl /p --reason audit')).out, 'changed 4 nodes\n')
+    assert.equal((await cli('inherit-acl /p --json')).out, '{"changed":[]}\n')
+    assert.match((await cli('history')).out, /inherit-acl.*audit/)
+
+    const rotated = aclOf('owner', 'new')
+    await coord.setAcl('/p', rotated)
+    assert.deepEqual(await aclsAt(item, '/p/same', '/p/own', '/p/chosen/below'), [
+      rotated,
+      rotated,
+      aclOf('owner', 'ann'),
+      OPEN_ACL,
+    ])
+    assert.deepEqual(JSON.parse((await cli(`get ${item} --json`)).out).acl, rotated)
+  })
+
+  /** A request of the application, for each recipe's path. */
+  const requests: Readonly<Record<string, (client: Client<unknown>) => Promise<unknown>>> = {
+    '/locks/a': (client) => client.withLock('/locks/a/b', () => {}),
+    '/key-value/a': (client) => client.keyValue('a').add('b'),
+    '/jobs/a': async (client) => {
+      await using _ = await client.jobs('a').work((_, run) => run.step('pay', () => {}))
+      return await (await client.jobs('a').submit(1)).result()
+    },
+  }
+
+  for (const [path, request] of Object.entries(requests))
+    it(`protects ${path} while it is in use, and opens it again, as the manual says`, async () => {
+      const guest = await otherClient(coord, 'guest')
+      await request(coord)
+      const state = { isBusy: true }
+      const busy = (async () => {
+        while (state.isBusy) await request(coord)
+      })()
+      await coord.setAcl(path, aclOf('owner'))
+      const { code, text } = await cli(`inherit-acl ${path}`)
+      state.isBusy = false
+      await busy
+      assert.equal(code, 0, text)
+      assert.equal((await cli(`inherit-acl ${path} --dry-run --json`)).out, '{"changed":[]}\n')
+      await coord.setAcl(path, OPEN_ACL)
+      await request(guest)
+    })
+
+  it('inherit-acl changes nothing below feature level 12', async () => {
+    await using held = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', compatibleWith: '0.13.0' })
+    const { error } = await runCli(['inherit-acl', '/'], { COORD_PEERS: held.member.address })
+    assert.match(error, /upgrade all members first/)
+  })
+
+  it('import keeps them, and their nodes follow only a parent that explains them', async () => {
+    await coord.create('/p', undefined, { acl: aclOf('owner') })
+    await coord.queue('/p/queue').put(1)
+    await coord.namespace('/p').keyValue('a').set('b', 1)
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.delete('/p', { recursive: true })
+    await coord.create('/elsewhere')
+    for (const paths of ['/p', '/p/queue /elsewhere/queue'])
+      assert.equal((await cli(`import ${folder.at('backup')} ${paths} --verify`)).code, 0)
+    const rotated = aclOf('owner', 'new')
+    for (const path of ['/p', '/elsewhere']) await coord.setAcl(path, rotated)
+    assert.deepEqual(await aclsAt('/p/queue/items', '/p/key-value/a/b', '/elsewhere/queue/items'), [
+      rotated,
+      rotated,
+      aclOf('owner'),
+    ])
+  })
+})
