@@ -2,7 +2,6 @@
 import { CoordError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { withDeadline } from '../../system/bounded-waits.ts'
-import { emitWarning } from '../../system/warnings.ts'
 import { checkOptions, isObject, isPlain, namesOf, requireMs } from '../options/checks.ts'
 
 /** Options of a call that waits through outages. */
@@ -61,17 +60,13 @@ export function waitWithin<T>(
   })
 }
 
-const warnedCalls = new Set<string>()
+/**
+ * Whether a method without options has received some. Other arguments are harmless, such as the name of a signal if the
+ * method is its listener.
+ */
+export const hasOptions = ([first]: readonly unknown[]): boolean =>
+  isObject(first) && isPlain(first) && Object.keys(first).length > 0
 
-/** Warns once if a method without options has received some. It must not throw, because such programs work. */
-export function warnOfIgnoredOptions(
-  call: string,
-  [options]: readonly unknown[],
-  advice = 'it takes no options',
-): void {
-  if (!isObject(options) || !isPlain(options) || warnedCalls.has(call)) return
-  const names = Object.keys(options)
-  if (names.length === 0) return
-  warnedCalls.add(call)
-  emitWarning('COORD_WARN_OPTION_IGNORED', `${call}() ignores { ${names.join(', ')} }: ${advice}`)
+export function noOptionsError(call: string, advice = 'remove the argument'): TypeError {
+  return new TypeError(`${call}() takes no options: ${advice}`)
 }

@@ -1,6 +1,6 @@
 import { Emitter } from '../../api/events/emitter.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { type WaitOptions, waitWithin, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
+import { hasOptions, noOptionsError, type WaitOptions, waitWithin } from '../../api/waiting/wait-options.ts'
 
 /** @internal The data source of a view, usually a `Mirror`. */
 export interface ViewSource {
@@ -62,7 +62,7 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
 
   /** Stops updating the view. Its last state remains readable. Idempotent. */
   close(...ignored: []): Promise<void> {
-    warnOfIgnoredOptions('view.close', ignored)
+    if (hasOptions(ignored)) return Promise.reject(noOptionsError('view.close'))
     if (this.#closing === undefined) {
       this.#disown?.()
       this.#closing = Promise.resolve()

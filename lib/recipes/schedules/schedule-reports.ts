@@ -1,6 +1,6 @@
 /** Process warnings about schedules: throttled warnings about skipped runs, and warnings about duplicate schedules. */
 import { warnOf } from '../../api/events/emit.ts'
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 /** The maximum number of missed runs to report or catch up on. Older missed runs are dropped. */
@@ -45,22 +45,22 @@ export class SkipReports {
   }
 }
 
-/** The paths of the schedules started in each session, across a client and its namespaces. */
-const schedules = new WeakMap<RecipeSession, Set<string>>()
+/** The open schedules of each client and its namespaces, by path. */
+const schedules = new WeakMap<object, Map<string, object>>()
 
-/**
- * Registers a schedule, and warns if the client already has a schedule at this path, because only one of the two jobs
- * would run at each scheduled time. Returns a function that unregisters the schedule.
- */
-export function registerSchedule({ session }: RecipeContext, path: string): () => void {
-  const paths = schedules.get(session) ?? new Set<string>()
-  schedules.set(session, paths)
-  if (paths.has(path))
-    warnOf(
-      'COORD_WARN_SCHEDULE_DUPLICATE',
-      `this process has two schedules at ${path}: only one of their jobs runs at each scheduled time`,
-      'Give each job a unique name, or close the first schedule before starting the second.',
+/** Throws if the client already has a schedule at this path, because only one of the two jobs would run each time. */
+export function requireNoSchedule({ rootOwner }: RecipeContext, path: string): void {
+  if (schedules.get(rootOwner)?.has(path) === true)
+    throw new TypeError(
+      `this client already has a schedule at ${path}: choose another name, or close that schedule first`,
     )
-  paths.add(path)
-  return () => paths.delete(path)
+}
+
+/** Registers a schedule, and returns a function that unregisters it. */
+export function registerSchedule({ rootOwner }: RecipeContext, path: string, schedule: object): () => void {
+  const open = schedules.get(rootOwner) ?? new Map<string, object>()
+  schedules.set(rootOwner, open.set(path, schedule))
+  return () => {
+    if (open.get(path) === schedule) open.delete(path)
+  }
 }

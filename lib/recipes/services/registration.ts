@@ -1,7 +1,7 @@
 /** The provider side of the service registry: the handle of one registered instance. */
 import { checkOptions, namesOf, requireMs } from '../../api/options/checks.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { checkWaitOptions, type WaitOptions, warnOfIgnoredOptions } from '../../api/waiting/wait-options.ts'
+import { checkWaitOptions, hasOptions, noOptionsError, type WaitOptions } from '../../api/waiting/wait-options.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { sleep } from '../../system/sleep.ts'
 import { isOutage } from '../common/failures.ts'
@@ -111,7 +111,7 @@ export class Registration implements AsyncDisposable {
 
   /** Deregisters the instance. Without a quorum, resolves within `requestTimeoutMs`. Idempotent. */
   close(...ignored: []): Promise<void> {
-    warnOfIgnoredOptions('registration.close', ignored)
+    if (hasOptions(ignored)) return Promise.reject(noOptionsError('registration.close'))
     return this.#presence.close()
   }
 

@@ -143,10 +143,6 @@ describe("node-cron's syntax and behaviour, compared with coord.schedule", () =>
     assert.equal(here, /^11\.[01]\./.test(version) ? 'refused' : theirs)
   })
 
-  it('an impossible date is rejected', () => {
-    assert.deepEqual(nextTimes('0 9 31 2 *', newYear), ['refused', ''])
-  })
-
   it('a time that daylight saving time skips does not fire on that day', () => {
     const [theirs, here] = nextTimes('30 2 * * *', '2026-03-28T12:00Z', 'Europe/Berlin')
     assert.match(theirs, /^2026-03-30T00:30/)

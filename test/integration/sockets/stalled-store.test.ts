@@ -91,6 +91,6 @@ describe('a stalled store', () => {
     await Promise.all([untilReported(shared), untilReported(threaded)])
     const { text, code } = await runCli(['status', '--share', share], {}, false)
     assert.match(text, /^writes are blocked.*has not completed a write for \d\d+ s/s)
-    assert.equal(code, 0)
+    assert.equal(code, 2)
   })
 })

@@ -24,6 +24,20 @@ const roundTrips: readonly RoundTrip[] = [
 ]
 
 describe('a custom codec', () => {
+  it('may decode the whole buffer of its input', async () => {
+    const valueEncoding = {
+      ...codecWith((text) => Buffer.from(text)),
+      decode: (bytes: Uint8Array) => Buffer.from(bytes.buffer).toString(),
+    }
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding })
+    const texts = ['a', 'b'.repeat(100), 'c'.repeat(100)]
+    for (const roundTrip of roundTrips)
+      assert.deepEqual(
+        await ensemble.until(Promise.all(texts.map((text) => roundTrip(ensemble.coords[0], text)))),
+        texts,
+      )
+  })
+
   const scratch = Buffer.alloc(16)
   const valid = {
     'a reused buffer': (text: string) => scratch.subarray(0, scratch.write(text)),

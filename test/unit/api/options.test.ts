@@ -1,6 +1,5 @@
 /** Every call rejects misspelled options and accepts the documented options. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import type { Coord } from '../../../lib/index.ts'
 import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 import { refusesMisuse, rejectsWith } from '../../integration/sockets/fixture.ts'
@@ -62,11 +61,11 @@ describe('option validation', () => {
     assert.equal(await coord.exists('/b'), undefined)
   })
 
-  it('warns when the options of create() are passed as its data argument', async () => {
-    const warned = once(process, 'warning')
-    await coord.create('/misplaced', { mode: 'ephemeral' })
-    const [{ message }] = (await warned) as [Error]
-    assert.match(message, /"\/misplaced".*options as the third argument/)
+  it('rejects the options of create() in place of its data, unless options follow', async () => {
+    await refusesMisuse(/has its options in place of the data/, coord.create('/misplaced', { mode: 'ephemeral' }))
+    assert.equal(await coord.exists('/misplaced'), undefined)
+    await coord.create('/misplaced', { mode: 'ephemeral' }, {})
+    assert.deepEqual((await coord.getData('/misplaced')).data, { mode: 'ephemeral' })
   })
 
   it('rejects options that are not supported inside a multi, such as `recursive`', async () => {

@@ -194,16 +194,3 @@ describe('a recipe that is denied access to its nodes @slow', () => {
     await ensemble.until(Promise.all([registration.close(), worker.close()]))
   })
 })
-
-describe('a schedule whose cron expression never matches', () => {
-  test('emits a warning when it starts', async (_, [a]) => {
-    const warnings = await warningsDuring(async () => {
-      for (const [name, times] of Object.entries({ impossible: '0 0 30 2 *', possible: '0 0 29 2 *' }))
-        a.schedule(name, times, () => {})
-    })
-    assert.deepEqual(
-      warnings.map(({ message }) => message),
-      ['the schedule at /schedule/impossible never fires: 0 0 30 2 * does not match any future time'],
-    )
-  })
-})

@@ -76,20 +76,3 @@ export function rateLimitCases(limitOf: LimitOf): void {
     assert.equal(await take(b), true)
   })
 }
-
-/** The cases for the znode-based fallback alone, which stores a single period per key. */
-export function singlePeriodCases(limitOf: LimitOf): void {
-  it('still counts earlier permits after the rate limit is reconfigured with a longer period', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
-    const short = limitOf(a, 'login', { limit: 2, perMs: 1_000 })
-    assert.deepEqual(
-      [await ensemble.until(short.tryTake('ann')), await ensemble.until(short.tryTake('ann'))],
-      [true, true],
-    )
-    const long = limitOf(a, 'login', { limit: 3, perMs: 600_000 })
-    assert.equal(await ensemble.until(long.tryTake('ann')), true)
-    await ensemble.advance(300_000)
-    assert.equal(await ensemble.until(long.tryTake('ann')), false)
-  })
-}

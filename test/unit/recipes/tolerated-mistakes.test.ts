@@ -13,15 +13,6 @@ describe('a tolerated mistake', () => {
   })
   afterEach(() => setWarningHandler(undefined))
 
-  it('warns once of options that close() ignores, but not of the argument of a signal handler', async () => {
-    await using ensemble = await createTestEnsemble(options)
-    const worker = await ensemble.coords[0].jobs('a').work(() => {})
-    const close = worker.close.bind(worker) as (argument: unknown) => Promise<void>
-    for (const argument of ['SIGTERM', {}, { timeoutMs: 1 }, { timeoutMs: 1 }]) await close(argument)
-    assert.equal(warnings.length, 1)
-    assert.match(warnings.join(), /worker\.close\(\) ignores \{ timeoutMs \}: pass graceMs/)
-  })
-
   it('names the zone that an abbreviation stands for', async () => {
     await using ensemble = await createTestEnsemble(options)
     for (const [index, timeZone] of ['UTC', 'Europe/London', 'BST', 'BST'].entries())

@@ -7,8 +7,7 @@
  * against the limit until they leave the window, even if they are never used.
  */
 
-import { warnOf } from '../../../api/events/emit.ts'
-import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
+import type { RecipeContext } from '../../../api/recipe-context.ts'
 import { Limiter } from '../../../api/waiting/limiter.ts'
 import { minOf } from '../../../base/arrays.ts'
 import { backoffMs } from '../../../base/backoff.ts'
@@ -33,9 +32,9 @@ import {
   encodeRecord,
   joined,
   type LastGrant,
-  periodIn,
   type Slice,
-  slicesIn,
+  type Usage,
+  usageIn,
   usesOf,
   validMsMax,
   without,
@@ -108,10 +107,14 @@ interface Known {
 }
 
 const knownOf = new WeakMap<object, Known>()
-/** For each client, the rate limits that have already triggered the warning about conflicting periods. */
-const warnedLimits = new WeakMap<object, Set<string>>()
 
-/** A client's state for one key: its prefetched permits and the calls that are waiting for more. */
+/** A key's node as it was read. */
+interface Found {
+  readonly stat: Stat | undefined
+  readonly usage: Usage
+}
+
+/** A client's state for one key and period: its prefetched permits and the calls that are waiting for more. */
 class Key {
   readonly #context: RecipeContext
   readonly #path: string
@@ -213,14 +216,16 @@ class Key {
   async #forgetUses(perMs: number): Promise<void> {
     while (this.#refunded > 0) {
       const count = this.#refunded
-      const found = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
-      const slices = without(slicesIn(found?.data, found?.stat.mtime ?? 0), count)
-      const data = encodeRecord(slices, nothing, perMs)
-      const isDone =
-        found === undefined ||
-        (await retryAcrossSessions(this.#context, (session) => this.#write(session, data, perMs, found))) !== undefined
-      if (isDone) this.#refunded -= count
+      const found = await this.#read()
+      const slices = found.usage.get(perMs)
+      if (slices === undefined || (await this.#write(without(slices, count), nothing, perMs, found)) !== undefined)
+        this.#refunded -= count
     }
+  }
+
+  async #read(): Promise<Found> {
+    const node = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
+    return { stat: node?.stat, usage: usageIn(node?.data, node?.stat.mtime ?? 0) }
   }
 
   /**
@@ -229,11 +234,11 @@ class Key {
    * reported status, but cannot violate the limit, because this method grants no permits.
    */
   async status({ limit, perMs }: RateLimitOptions): Promise<RateLimitStatus> {
-    const found = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
+    const found = await this.#read()
     const now = this.#context.clock.now()
-    const mtime = found?.stat.mtime ?? 0
-    const leaderNow = this.#time.now(now, found?.stat, perMs) ?? Math.max(mtime, this.#context.clock.wallNow())
-    const counting = countingAt(slicesIn(found?.data, mtime), leaderNow, perMs)
+    const mtime = found.stat?.mtime ?? 0
+    const leaderNow = this.#time.now(now, found.stat, perMs) ?? Math.max(mtime, this.#context.clock.wallNow())
+    const counting = countingAt(found.usage.get(perMs) ?? [], leaderNow, perMs)
     const own = now < this.#until ? this.#left : 0
     const remaining = Math.max(0, limit - usesOf(counting)) + own
     return { remaining, retryAfterMs: remaining > 0 ? 0 : retryAfterMs(counting, leaderNow, perMs) }
@@ -251,15 +256,13 @@ class Key {
       if (conflicts > 1)
         await sleep(this.#context.clock, this.#context.random() * backoffMs({ first: 1, max: 100 }, conflicts))
       const began = this.#context.clock.now()
-      const found = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
-      if (periodIn(found?.data) > perMs) this.#warnOfLongerPeriod(periodIn(found?.data), perMs)
-      const known = slicesIn(found?.data, found?.stat.mtime ?? 0)
-      const leaderNow = this.#time.now(began, found?.stat, perMs)
-      const now = leaderNow ?? found?.stat.mtime ?? 0
+      const found = await this.#read()
+      const known = found.usage.get(perMs) ?? []
+      const leaderNow = this.#time.now(began, found.stat, perMs)
+      const now = leaderNow ?? found.stat?.mtime ?? 0
       const demand = Math.max(this.#requesting, this.#queued)
       const write = async (slices: readonly Slice[], last: LastGrant): Promise<boolean> => {
-        const data = encodeRecord(slices, last, perMs)
-        const stat = await retryAcrossSessions(this.#context, (session) => this.#write(session, data, perMs, found))
+        const stat = await this.#write(slices, last, perMs, found)
         if (stat !== undefined) this.#time.note(stat, this.#context.clock.now())
         return stat !== undefined
       }
@@ -290,44 +293,23 @@ class Key {
     }
   }
 
-  /**
-   * Warns that the same rate limit name is also used with a longer period. A key's node stores only one period, so
-   * writes with the shorter period discard permits that should still count for the longer period.
-   */
-  #warnOfLongerPeriod(longerMs: number, perMs: number): void {
-    const limit = parentOf(this.#path)
-    const warned = warnedLimits.get(this.#context.rootOwner) ?? new Set()
-    warnedLimits.set(this.#context.rootOwner, warned)
-    if (warned.has(limit)) return
-    warned.add(limit)
-    warnOf(
-      'COORD_WARN_RATE_LIMIT_PERIODS',
-      `the rate limit ${limit} is used with periods of ${perMs} and ${longerMs} ms, and this ensemble enforces only the shorter period`,
-      'Give each definition its own name.',
-    )
-  }
-
   /** Writes the key's node with compare-and-set. Resolves with undefined on conflict. */
-  async #write(
-    session: RecipeSession,
-    data: Uint8Array,
-    perMs: number,
-    found: Awaited<ReturnType<typeof readNode>>,
-  ): Promise<Stat | undefined> {
+  #write(slices: readonly Slice[], last: LastGrant, perMs: number, { stat, usage }: Found): Promise<Stat | undefined> {
     const path = this.#path
+    const data = encodeRecord(slices, last, perMs, usage, stat?.mtime)
     const ttlMs = perMs + keptMsMore
-    if (found === undefined) {
-      const created = createIn(this.#context, session, parentOf(path), nameOf(path), data, {
-        mode: 'persistent-ttl',
-        ttlMs,
-      })
-      return (await created.catch(ignoring('COORD_NODE_EXISTS')))?.stat
-    }
-    // If the new rate limit period is longer than the stored period, the node needs a longer TTL. A TTL cannot be
-    // changed in place, so recreate the node in that case.
-    return periodIn(found.data) >= perMs
-      ? replaceData(session, path, found.stat, data)
-      : replaceNode(session, path, found.stat, data, ttlMs)
+    return retryAcrossSessions(this.#context, async (session) => {
+      if (stat === undefined) {
+        const options = { mode: 'persistent-ttl', ttlMs } as const
+        const created = createIn(this.#context, session, parentOf(path), nameOf(path), data, options)
+        return (await created.catch(ignoring('COORD_NODE_EXISTS')))?.stat
+      }
+      // A period that is longer than all stored periods needs a longer TTL. A TTL cannot be changed in place, so
+      // recreate the node in that case.
+      return [...usage.keys()].some((storedMs) => storedMs >= perMs)
+        ? replaceData(session, path, stat, data)
+        : replaceNode(session, path, stat, data, ttlMs)
+    })
   }
 }
 
@@ -399,10 +381,11 @@ export class ZooKeeperRateLimit {
     const now = clock.now()
     if (now - known.sweptAt > validMsMax) {
       known.sweptAt = now
-      for (const [path, state] of known.keys) if (state.isIdle(now)) known.keys.delete(path)
+      for (const [id, state] of known.keys) if (state.isIdle(now)) known.keys.delete(id)
     }
-    const state = known.keys.get(path) ?? new Key(this.#context, path, known.time)
-    known.keys.set(path, state)
+    const id = `${this.#options.perMs} ${path}`
+    const state = known.keys.get(id) ?? new Key(this.#context, path, known.time)
+    known.keys.set(id, state)
     return state
   }
 }

@@ -4,6 +4,8 @@
  *
  * A process takes permits in batches called grants. The permits of the last grant are valid for `validMs` after the
  * node's mtime. Older grants are merged into time slices to keep the node small.
+ *
+ * Each period counts its own permits. The top level has those of the last writer's period, and `others` has the rest.
  */
 import { isObject } from '../../../api/options/checks.ts'
 import { fromJson, toJson } from '../../common/json.ts'
@@ -30,14 +32,27 @@ const slicesMax = 100
  */
 export const validMsMax = 2_000
 
+/** The maximum number of periods per key, as in an ensemble. */
+const periodsMax = 8
+
+/** The time slices of a key, by period. */
+export type Usage = ReadonlyMap<number, readonly Slice[]>
+
 /**
- * Decodes the permit usage recorded in a node into time slices, including the most recent batch of permits. `mtime` is
- * the node's modification time.
+ * Decodes the permit usage recorded in a node, including the most recent batch of permits. `mtime` is the node's
+ * modification time.
  */
-export function slicesIn(data: Uint8Array | undefined, mtime: number): Slice[] {
+export function usageIn(data: Uint8Array | undefined, mtime: number): Usage {
   const content = fromJson(data)
-  if (!isObject(content)) return []
-  const { slices, last } = content
+  if (!isObject(content)) return new Map()
+  const { others } = content
+  const usage = new Map<number, readonly Slice[]>()
+  for (const part of [content, ...(Array.isArray(others) ? others.slice(0, periodsMax - 1) : [])])
+    if (isObject(part) && typeof part['perMs'] === 'number') usage.set(part['perMs'], slicesIn(part, mtime))
+  return usage
+}
+
+function slicesIn({ slices, last }: Readonly<Record<string, unknown>>, mtime: number): Slice[] {
   const known = (Array.isArray(slices) ? slices.slice(0, slicesMax) : [])
     .filter(areNumbers)
     .map(([from = 0, until = 0, uses = 0]) => {
@@ -48,20 +63,28 @@ export function slicesIn(data: Uint8Array | undefined, mtime: number): Slice[] {
   return uses > 0 ? [...known, { from: mtime, until: mtime + validMs, uses }] : known
 }
 
-/** Returns the rate limit period that the node's last writer used, which also determined the node's TTL. */
-export function periodIn(data: Uint8Array | undefined): number {
-  const content = fromJson(data)
-  return isObject(content) && typeof content['perMs'] === 'number' ? content['perMs'] : 0
-}
-
 const areNumbers = (value: unknown): value is readonly number[] =>
   Array.isArray(value) && value.length <= 3 && value.every((part) => Number.isFinite(part) && part >= 0)
 
-export function encodeRecord(slices: readonly Slice[], last: LastGrant, perMs: number): Uint8Array {
+/** Encodes the permits of the period `perMs`, and those of the other periods in `usage` that still count at `mtime`. */
+export function encodeRecord(
+  slices: readonly Slice[],
+  last: LastGrant,
+  perMs: number,
+  usage: Usage = new Map(),
+  mtime = 0,
+): Uint8Array {
+  const rowsOf = (all: readonly Slice[], ms: number): number[][] =>
+    joined(all, ms).map(({ from, until, uses }) => [from, until, uses])
+  const others = [...usage]
+    .map(([ms, all]) => ({ perMs: ms, slices: rowsOf(countingAt(all, mtime, ms), ms) }))
+    .filter((other) => other.perMs !== perMs && other.slices.length > 0)
+    .sort((a, b) => b.perMs - a.perMs)
   return toJson({
     perMs,
-    slices: joined(slices, perMs).map(({ from, until, uses }) => [from, until, uses]),
+    slices: rowsOf(slices, perMs),
     last: [last.validMs, last.uses],
+    ...(others.length > 0 && { others }),
   })
 }
 

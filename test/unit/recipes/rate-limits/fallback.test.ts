@@ -2,22 +2,30 @@
 import assert from 'node:assert/strict'
 import { ZooKeeperRateLimit } from '../../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
-import { warningsDuring } from '../../../support/uncaught.ts'
-import { rateLimitCases, singlePeriodCases } from '../rate-limit-cases.ts'
+import { rateLimitCases } from '../rate-limit-cases.ts'
 
 describe('the znode-based fallback rate limit', () => {
   rateLimitCases((coord, name, options) => new ZooKeeperRateLimit(coord.recipeContext(), name, options))
-  singlePeriodCases((coord, name, options) => new ZooKeeperRateLimit(coord.recipeContext(), name, options))
 
-  it('warns once if the same name is used with two different periods', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const warnings = await warningsDuring(async () => {
-      for (const perMs of [60_000, 1000, 60_000, 1000]) {
-        const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'shared', { limit: 9, perMs })
-        await ensemble.until(limit.take())
-        await ensemble.advance(2000)
+  for (const order of ['shorter period first', 'longer period first'])
+    it(`enforces two limits that share a name but differ in period (${order})`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      const context = ensemble.coords[0].recipeContext()
+      const burst = new ZooKeeperRateLimit(context, 'api', { limit: 1, perMs: 1000 })
+      const hourly = new ZooKeeperRateLimit(context, 'api', { limit: 5, perMs: 3_600_000 })
+      const [first, second] = order === 'shorter period first' ? [burst, hourly] : [hourly, burst]
+      let passed = 0
+      for (let attempt = 0; attempt < 12; attempt += 1) {
+        if ((await ensemble.until(first.tryTake('ann'))) && (await ensemble.until(second.tryTake('ann')))) passed += 1
+        // Longer than the node of the shorter period alone would live.
+        await ensemble.advance(80_000)
       }
+      assert.equal(passed, 5)
+      await ensemble.until(burst.take('ann'))
+      assert.equal(await ensemble.until(burst.tryTake('ann')), false)
+      await ensemble.until(burst.giveBack('ann'))
+      assert.equal((await ensemble.until(hourly.status('ann'))).remaining, 0)
+      await ensemble.until(hourly.giveBack('ann'))
+      assert.equal((await ensemble.until(hourly.status('ann'))).remaining, 1)
     })
-    assert.equal(warnings.filter(({ message }) => message.includes('/limits/shared')).length, 1)
-  })
 })
