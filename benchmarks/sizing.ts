@@ -40,8 +40,9 @@ async function measure(kind: string, bytes: number): Promise<void> {
     for (const frozen = state.freeze(); !frozen.isDone; ) checkpoint += encodeRecords(frozen.take(0x1_0000)).length
     for (let pass = 0; pass < 3; pass++) await sleep(20).then(() => globalThis.gc?.())
     const { heapUsed, arrayBuffers } = process.memoryUsage()
-    const { heap, memory, disk } = estimateSize(state)
-    return [heapUsed, heap, heapUsed + arrayBuffers, memory, checkpoint, disk]
+    // Nothing has been listed, so no names are cached.
+    const { heap, memory, disk, names = 0 } = estimateSize(state)
+    return [heapUsed, heap - names, heapUsed + arrayBuffers, memory, checkpoint, disk]
   }
   const before = await add()
   const each = (await add()).map((total, index) =>

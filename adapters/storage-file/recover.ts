@@ -11,7 +11,7 @@
 import type { Checkpoint, ChunkTaker, LogRecord } from '../../lib/ports/index.ts'
 import { setImmediate } from '../../lib/system/ambient.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
-import { decodeChange, type WalChange } from './change.ts'
+import { decodeChange } from './change.ts'
 import { readCheckpoint } from './checkpoint-file.ts'
 import { crcOf } from './crc.ts'
 import type { Files } from './files.ts'
@@ -43,13 +43,14 @@ export interface Recovered {
 interface Frame {
   readonly header: FrameHeader
   readonly offset: number
-  readonly change: WalChange
 }
 
+/** A verified segment. It can have over 100,000 frames, which would fill a small heap if they were kept as objects. */
 interface Contents {
   readonly segment: Segment
-  /** The valid frames. Empty for a preallocated segment that was never written to. */
-  readonly frames: readonly Frame[]
+  readonly bytes: Buffer
+  /** The last valid frame. Undefined for a preallocated segment that was never written to. */
+  readonly last: Frame | undefined
   /** The aligned offset after the last valid frame. */
   readonly end: number
   readonly lastBytes: Uint8Array
@@ -59,8 +60,19 @@ interface Contents {
  * Recovers a store that has at least one segment. If `take` is given, it is called with each chunk of the checkpoint.
  */
 export async function recover(files: Files, { segments: journals }: Listing, take?: ChunkTaker): Promise<Recovered> {
+  const log = await readLog(files, journals)
+  const reference = log.ledger.checkpoint
+  if (reference !== undefined && !(await files.list()).includes(checkpointName(reference.number))) {
+    throw new StoreFault(`${checkpointName(reference.number)} is missing`)
+  }
+  const taker = take && ((chunk: Uint8Array, chunks: number) => take(chunk, chunks + log.records.length))
+  return { ...log, checkpoint: reference && (await readCheckpoint(files, log.end.segment.store, reference, taker)) }
+}
+
+/** Keeps only the live records, so that the rest of the segments is freed before the checkpoint is loaded. */
+async function readLog(files: Files, journals: readonly number[]): Promise<Omit<Recovered, 'checkpoint'>> {
   const newest = await readNewest(files, journals)
-  const last = newest.frames.at(-1) as Frame
+  const last = newest.last as Frame
   const { number } = newest.segment
   const { oldest } = last.header
   const ledger = new Ledger()
@@ -69,16 +81,9 @@ export async function recover(files: Files, { segments: journals }: Listing, tak
     const contents = each === number ? newest : await readNeeded(files, each, journals)
     before = await replay(ledger, contents, newest.segment, before)
   }
-  const reference = ledger.checkpoint
-  if (reference !== undefined && !(await files.list()).includes(checkpointName(reference.number))) {
-    throw new StoreFault(`${checkpointName(reference.number)} is missing`)
-  }
-  const records = ledger.takeRecords()
-  const taker = take && ((chunk: Uint8Array, chunks: number) => take(chunk, chunks + records.length))
   return {
     ledger,
-    records,
-    checkpoint: reference && (await readCheckpoint(files, newest.segment.store, reference, taker)),
+    records: ledger.takeRecords(),
     end: { segment: newest.segment, offset: newest.end, sequence: last.header.sequence, crc: last.header.crc },
     last: { bytes: newest.lastBytes, offset: last.offset },
     oldest,
@@ -90,7 +95,7 @@ async function readNewest(files: Files, journals: readonly number[]): Promise<Co
   const prepared: Segment[] = []
   for (let number = journals.at(-1) ?? 0; number > 0; number -= 1) {
     const contents = await readNeeded(files, number, journals)
-    if (contents.frames.length === 0) {
+    if (contents.last === undefined) {
       prepared.push(contents.segment)
       continue
     }
@@ -115,25 +120,21 @@ async function readNeeded(files: Files, number: number, journals: readonly numbe
 async function readFrames(reader: SegmentReader): Promise<Contents> {
   const { segment, bytes, name } = reader
   const seed = seedOf(segment)
-  const frames: Frame[] = []
+  let last: Frame | undefined
   let offset = pageBytes
   let lastEnd = offset
-  for (;;) {
+  for (let count = 1; ; count += 1) {
     await reader.load(offset + frameHeaderBytes)
     const header = headerAt(bytes, offset, seed)
     if (header === undefined) break
-    const before = frames.at(-1)?.header
-    if (before !== undefined) assertFollows(header, before, name, offset)
+    if (last !== undefined) assertFollows(header, last.header, name, offset)
     const end = offset + frameHeaderBytes + header.length
     if (end > bytes.length) break
     await reader.load(end)
     const payload = bytes.subarray(offset + frameHeaderBytes, end)
     if (crcOf(payload) !== header.payloadCrc) break
-    const change = decodeChange(payload)
-    if (change.isBase !== (before === undefined))
-      throw new StoreFault(`${name} has a missing or misplaced base frame (offset ${offset})`)
-    frames.push({ header, offset, change })
-    if (frames.length % changesAtOnce === 0) await nextTurn()
+    last = { header, offset }
+    if (count % changesAtOnce === 0) await nextTurn()
     lastEnd = end
     offset += spanOf(end - offset)
   }
@@ -143,8 +144,8 @@ async function readFrames(reader: SegmentReader): Promise<Contents> {
       `${name} has a damaged frame at offset ${offset}, followed by a valid frame at offset ${behind}`,
     )
   }
-  const lastBytes = new Uint8Array(bytes.subarray(frames.at(-1)?.offset ?? lastEnd, lastEnd))
-  return { segment, frames, end: offset, lastBytes }
+  const lastBytes = new Uint8Array(bytes.subarray(last?.offset ?? lastEnd, lastEnd))
+  return { segment, bytes, last, end: offset, lastBytes }
 }
 
 function assertFollows(header: FrameHeader, before: FrameHeader, name: string, offset: number): void {
@@ -156,19 +157,25 @@ function assertFollows(header: FrameHeader, before: FrameHeader, name: string, o
 /** Applies a segment's frames to the ledger and returns the last frame. */
 async function replay(
   ledger: Ledger,
-  { segment, frames }: Contents,
+  { segment, bytes, last }: Contents,
   newest: Segment,
   before: Frame | undefined,
 ): Promise<Frame | undefined> {
   const name = segmentName(segment.number)
   if (segment.store !== newest.store)
     throw new StoreFault(`${name} belongs to a different store than ${segmentName(newest.number)}`)
-  const [first] = frames
-  if (first === undefined) throw new StoreFault(`${name} has no valid frame at offset ${pageBytes}`)
-  if (before !== undefined) assertFollows(first.header, before.header, name, first.offset)
-  for (const [index, { change }] of frames.entries()) {
+  if (last === undefined) throw new StoreFault(`${name} has no valid frame at offset ${pageBytes}`)
+  const seed = seedOf(segment)
+  for (let offset = pageBytes, count = 1; offset <= last.offset; count += 1) {
+    const header = headerAt(bytes, offset, seed) as FrameHeader
+    if (count === 1 && before !== undefined) assertFollows(header, before.header, name, offset)
+    const end = offset + frameHeaderBytes + header.length
+    const change = decodeChange(bytes.subarray(offset + frameHeaderBytes, end))
+    if (change.isBase !== (count === 1))
+      throw new StoreFault(`${name} has a missing or misplaced base frame (offset ${offset})`)
     ledger.apply(change, segment.number)
-    if ((index + 1) % (10 * changesAtOnce) === 0) await nextTurn()
+    if (count % changesAtOnce === 0) await nextTurn()
+    offset += spanOf(end - offset)
   }
-  return frames.at(-1)
+  return last
 }

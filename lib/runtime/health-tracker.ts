@@ -11,12 +11,13 @@
 import type { ReplicatedState } from '../core/state/apply.ts'
 import type { ReplicaHealth } from '../core/zab/message.ts'
 import type { Timer } from '../ports/clock.ts'
+import { SeenState } from './sessions/seen-state.ts'
 import type { SessionFeed } from './sessions/session-feed.ts'
 import type { MemberStore } from './store/member-store.ts'
 
 interface HealthContext {
   readonly store: Pick<MemberStore, 'committer' | 'checkpoints'>
-  readonly feed: Pick<SessionFeed, 'isHeld' | 'onInstalled'>
+  readonly feed: Pick<SessionFeed, 'isHeld' | 'seen' | 'onInstalled'>
   /** Schedules rebuilding the state from the store. Returns undefined if the store does not support that. */
   scheduleReadBack(): Timer | undefined
 }
@@ -24,7 +25,7 @@ interface HealthContext {
 export class HealthTracker {
   readonly #context: HealthContext
   #current: ReplicaHealth = 'sound'
-  #lastSeen: ReplicatedState | undefined
+  #lastSeen: SeenState | undefined
   #readBackTimer: Timer | undefined
 
   constructor(context: HealthContext) {
@@ -39,7 +40,7 @@ export class HealthTracker {
    * The replicated state as the sessions last saw it, saved before the member rebuilds a possibly diverged replica from
    * its store. Reset to undefined once the replicas agree again.
    */
-  get lastSeen(): ReplicatedState | undefined {
+  get lastSeen(): SeenState | undefined {
     return this.#lastSeen
   }
 
@@ -64,8 +65,10 @@ export class HealthTracker {
     return true
   }
 
-  onOutage(state: ReplicatedState): void {
-    if (this.#current !== 'sound') this.#lastSeen ??= state
+  /** `state` is undefined if the member has dropped it. The feed then has what the sessions have seen. */
+  onOutage(state: ReplicatedState | undefined): void {
+    if (this.#current !== 'sound')
+      this.#lastSeen ??= state === undefined ? this.#context.feed.seen : new SeenState(state)
   }
 
   /**

@@ -4,7 +4,7 @@ import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 const coord = await joinEnsemble({
   ...(await memberFromEnvironment({ size: 3 })),
   secret: process.env.COORD_SECRET,
-  memoryBudget: 64 * 2 ** 20, // leaves room for a restart within 512 MiB
+  memoryBudget: 64 * 2 ** 20, // leaves room for the application within 512 MiB
   storage: '/data/coord',
 })
 

@@ -5,7 +5,7 @@ const member = await memberFromEnvironment({ port: Number(process.env.COORD_PORT
 const coord = await joinEnsemble({
   ...member,
   storage: `${import.meta.dirname}/data/${member.name}`,
-  memoryBudget: 64 * 2 ** 20, // leaves room for a restart within the heap limit in ecosystem.config.cjs
+  memoryBudget: 64 * 2 ** 20, // leaves room for the application within the heap limit in ecosystem.config.cjs
 })
 coord.singleton('mailer', (term) => {
   const timer = setInterval(() => console.log(`${coord.member.name} is sending emails`), 1000)

@@ -18,7 +18,7 @@ import { unreachable } from '../../base/errors.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { Acl } from './acl.ts'
 import type { DataTree } from './data-tree.ts'
-import { changedBelow, inOrderOfChanges, type MissedChange, missedAt } from './missed-changes.ts'
+import { changedBelow, type EarlierTree, inOrderOfChanges, type MissedChange, missedAt } from './missed-changes.ts'
 import type { TreeChange } from './operation.ts'
 import { parentOf } from './path.ts'
 import { erase, insert, PathIndex } from './path-index.ts'
@@ -131,7 +131,7 @@ export class WatchTable {
    * Returns the events that the watches missed when a snapshot replaced the tree `before` with `after`. As with
    * ordinary changes, a session receives each event once, however many of its watches match.
    */
-  catchUp(before: DataTree, after: DataTree): FiredWatch[] {
+  catchUp(before: EarlierTree, after: DataTree): FiredWatch[] {
     const trees = { before, after }
     const paths = new Set([...this.#data.paths(), ...this.#children.paths(), ...this.#persistent.paths()])
     for (const root of this.#recursive.paths()) {

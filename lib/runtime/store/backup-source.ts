@@ -40,7 +40,7 @@ export async function backupSourceOf(
   const { clock, isSound } = member
   for (;;) {
     const peer = member.peer()
-    if (peer === undefined || peer.zab.log.last === zxidZero)
+    if (peer === undefined || peer.zab.log.last === zxidZero || peer.zab.machine.isDropped)
       throw new CoordError('COORD_NO_QUORUM', `this member has not loaded any data yet. ${remedy}`)
     const clockMs = peer.logClockAt(clock.now())
     const source = { cluster: peer.status.cluster ?? '', wallMs: clock.wallNow(), isSound }

@@ -44,6 +44,7 @@ export class Recovery {
   /** The sizes of the checkpoint and the log, in bytes. The values are final once recovery has finished. */
   checkpointBytes = 0
   logBytes = 0
+  logRecords = 0
   /** The part of the log after the checkpoint that already existed when the log's last epoch began. */
   olderLog: LogSize = { entries: 0, bytes: 0 }
   #bytesInTurn = 0
@@ -101,6 +102,7 @@ export class Recovery {
    */
   async readLog({ records }: StoredState, resume: (batches: readonly Batch[]) => void): Promise<void> {
     const total = this.#done + records.length
+    this.logRecords = records.length
     let batches: Batch[] = []
     const read = { entries: 0, bytes: 0 }
     let epoch = 0

@@ -80,7 +80,7 @@ describe('the backup of a restarted member without a leader', () => {
   it('fails and names --store if a copy of the data does not fit', async () => {
     await using deployment = new Deployment()
     const member = await restartAlone(deployment)
-    using _full = replaced(MemoryBudget.prototype, 'fits', () => () => false)
+    using _full = replaced(MemoryBudget.prototype, 'fitsCopy', () => () => false)
     const failure = { code: 'COORD_SNAPSHOT_FAILED', message: /does not fit.*--store DIR/ }
     await assert.rejects(member.exportSnapshot(folder.at('backup'), {}), failure)
     assert.equal(member.state.isFrozen, false)

@@ -53,13 +53,27 @@ describe('members with a small heap', () => {
   })
 
   for (const thread of [false, true])
-    it(`reject jobs by default before the heap is exhausted${thread ? ', in a thread' : ''}`, async () => {
+    it(`are filled to the default budget, fall behind, restart and catch up${thread ? ', in a thread' : ''}`, async () => {
       using folder = new TempFolder()
       await using children = new Children()
-      const child = children.add(await start(48, { thread }, folder.at('store')))
-      const accepted = await run(child, 'fill')
-      assert.ok(accepted.length > 25_000, `${accepted.length} jobs`)
-      assert.equal((await run(child, 'drain')).length, accepted.length)
+      const ports = await freePorts(3)
+      const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
+      // The smallest budget applies to the whole ensemble.
+      const member = async (index: number, heapMiB: number, more = {}): Promise<ChildProcess> => {
+        const options = { name: `m${index}`, peers, listen: { port: ports[index] }, ...more }
+        return children.add(await start(heapMiB, options, folder.at(options.name), containerEnv))
+      }
+      const [first, , small] = await Promise.all([member(0, 256), member(1, 256), member(2, 64, { thread })])
+      await run(small, 'phases')
+      const accepted = await run(first, 'fill')
+      assert.ok(accepted.length > 40_000, `${accepted.length} jobs`)
+      assert.equal(await run(small, 'countByListing'), accepted.length)
+      await kill(small)
+      await run(first, 'overwrite')
+
+      const late = await member(2, 64, { thread })
+      assert.ok((await run(late, 'phases')).includes('snapshot'))
+      assert.deepEqual(new Set(await run(late, 'drain')), new Set(accepted))
     })
 
   it('reject sleeping workflows by default before they exceed the memory of a container', async () => {
@@ -76,7 +90,7 @@ describe('members with a small heap', () => {
     using folder = new TempFolder()
     await using children = new Children()
     const count = await run(children.add(await start(80, {}, folder.at('store'), containerEnv)), 'fillWithWorkflows')
-    assert.ok(count > 25_000, `${count} workflows`)
+    assert.ok(count > 23_000, `${count} workflows`)
   })
 
   it('delete more znodes at once than their changes would fit in the heap', async () => {

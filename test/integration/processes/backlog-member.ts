@@ -55,6 +55,10 @@ const commands = {
     await coord.create('/page', '', { mode: 'ephemeral' })
     for (let write = 0; write < 20; write++) await coord.setData('/page', 'x'.repeat(1_000_000))
   },
+  async countByListing(): Promise<number> {
+    await coord.sync()
+    return (await coord.getChildren('/jobs/mails/items')).children.length
+  },
   async phases(): Promise<string[]> {
     await coord.withLock('/lock', () => {})
     return [...phases]

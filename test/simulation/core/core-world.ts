@@ -38,6 +38,8 @@ export interface WorldOptions extends Hardware {
   readonly actionMs: number
   /** The number of durable changes between checkpoints. 0 disables checkpoints. */
   readonly checkpointEvery: number
+  /** Whether members lack the memory for two states, so that they drop their own while they receive a snapshot. */
+  readonly dropsState?: boolean | undefined
 }
 
 /** Options for observing a run. They do not affect its outcome. */
@@ -120,7 +122,9 @@ export class CoreWorld extends VirtualWorld {
   }
 
   zabOptions(spec: MemberSpec): ZabOptions {
-    const { timing, tail, batchBytesMax, chunkBytesMax, sliced, counterLast, seats } = this.options
+    const { timing, batchBytesMax, chunkBytesMax, sliced, counterLast, seats, dropsState, members } = this.options
+    // With a longer tail, the next leader offers entries to a learner that has dropped its state for a snapshot.
+    const { tail } = dropsState && members.indexOf(spec) % 3 === 1 ? defaultOptions : this.options
     const { slice = defaultSlice } = sliced?.includes(spec.name) === false ? {} : this.options
     const mark = (name: string): void => this.mark(name)
     const { founders, preferredRole, features } = spec

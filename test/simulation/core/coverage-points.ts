@@ -63,6 +63,7 @@ export const marks: Readonly<Record<string, string>> = {
   'sync.snapshotDropped': 'a stalled learner is dropped from a snapshot stream',
   'sync.snapshotRests': 'a snapshot stream pauses in favour of writes',
   'sync.snapshotResumed': 'a reconnected learner resumes a snapshot stream',
+  'sync.stateDropped': 'a learner drops its state to make room for a snapshot',
   'sync.trunc': 'a leader sends TRUNC to a learner',
   'sync.truncated': 'a learner truncates its log',
   'transfer.done': 'a leader hands over',
@@ -94,6 +95,7 @@ export const defences: Readonly<Record<string, string>> = {
     'scenarios/hanging-stores.ts: a member whose store falls far behind abandons its role unless it is needed for a quorum',
   'store.hangsInPartition':
     'scenarios/hanging-stores.ts: a leader whose store hangs yields to a quorum that only its follower can reach',
+  'sync.reload': 'scenarios/snapshots.ts: a learner that has dropped its state is offered a DIFF, and recovers',
   'sync.snapshotDoubted':
     'scenarios/divergence.ts: a snapshot of an already corrupt state does not outvote the correct state',
   'sync.wantSnapshot':

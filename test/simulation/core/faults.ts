@@ -332,6 +332,7 @@ export class Faults {
       if (tries > 0) this.#unlessStopped(1, () => this.#awaitSnapshot(event, tries - 1))
       return
     }
+    if (learner.peer?.zab.machine.isDropped) leader.receive({ type: 'stepDown' })
     if (event.stop === 'reset') network.reset(leader, learner)
     else if (event.stop === 'cut') {
       const pairs = [[leader, learner] as const, [learner, leader] as const]

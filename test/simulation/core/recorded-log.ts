@@ -53,7 +53,7 @@ export function recordChange(
 }
 
 /** Records the core's current commit and delivery progress. */
-export function recordProgress(world: World, logged: Logged, { zab, state }: Peer): void {
+export function recordProgress(world: World, logged: Logged, { zab }: Peer): void {
   // Invariants expect a `SimMember`.
   const member = logged as SimMember
   const { log } = member
@@ -67,15 +67,15 @@ export function recordProgress(world: World, logged: Logged, { zab, state }: Pee
     member.committed += 1
   }
   for (let batch = log[member.delivered]; batch !== undefined; batch = log[member.delivered]) {
-    if (lastOf(batch) > state.lastZxid) break
+    if (lastOf(batch) > zab.machine.lastZxid) break
     world.check('onDelivered', member, batch, member.delivered)
     member.delivered += 1
   }
   const delivered = lastDeliveredOf(member)
-  if (delivered === state.lastZxid) return
+  if (delivered === zab.machine.lastZxid) return
   throw new Violation(
     'TotalOrder',
-    `${member.name} is at ${formatZxid(state.lastZxid)}, delivered ${formatZxid(delivered)}`,
+    `${member.name} is at ${formatZxid(zab.machine.lastZxid)}, delivered ${formatZxid(delivered)}`,
   )
 }
 

@@ -33,6 +33,8 @@ export interface Schedule {
 
 /** One seed in seven has stop hooks. */
 const isAboutStops = (seed: number): boolean => seed % 7 === 4
+/** In one seed in three, members drop their state for a snapshot. */
+const dropsState = (seed: number): boolean => seed % 3 === 0
 /** One seed in twenty tests divergence, with few other faults. */
 const isAboutDivergence = (seed: number): boolean => seed % 20 === 11
 /**
@@ -138,6 +140,7 @@ function optionsOf(seed: number, members: readonly MemberSpec[], random: Prng, t
   return {
     ...defaultOptions,
     ...(theme === 'growing' ? { timing: { ...defaultOptions.timing, forgetMs: 600 } } : {}),
+    ...(dropsState(seed) ? { dropsState: true } : {}),
     seed,
     members,
     tail: random.chance(0.4) || isShort ? { entries: random.between(0, 8), bytes: 1 << 20 } : defaultOptions.tail,

@@ -174,7 +174,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
       this.#world.mark('divergence.readBack')
       if (this.peer === undefined) return
       const { log: previousLog } = this.peer.zab
-      const doubt = { doubtedAt: this.peer.state.lastZxid, previousLog }
+      const doubt = { doubtedAt: this.peer.zab.machine.lastZxid, previousLog }
       this.crash()
       this.start(doubt)
     })
@@ -194,6 +194,7 @@ export class SimMember extends VirtualMember<MemberSpec> {
     if (this.isRemoved) this.crash()
     if (this.isSuperseded) this.#beginAnotherLife()
     if (!this.isUp) return
+    if (this.#world.options.dropsState) this.#makeRoom(peer)
     if (this.#owesCheckpoint && this.checkpoint()) this.#owesCheckpoint = false
     if (this.#world.isChecked) recordProgress(this.#world, this, peer)
     this.#world.check('onStep', this)
@@ -201,6 +202,13 @@ export class SimMember extends VirtualMember<MemberSpec> {
       this.crashAfterSteps -= 1
       if (this.crashAfterSteps <= 0) this.crash()
     }
+  }
+
+  /** Drops the state during a snapshot, as runtime/memory/member-memory.ts does. The tree may not fit until later. */
+  #makeRoom(peer: Peer): void {
+    const { zab, state } = peer
+    if (zab.reception === undefined || state.lastZxid === zxidZero || !state.isWhole) return
+    if (this.#world.random('disk', `${this.name} memory`).chance(0.2)) peer.dropState(this.spec.isDurable)
   }
 
   /** Restarts a volatile member without its state. A durable member waits for an operator. */
@@ -233,6 +241,10 @@ export class SimMember extends VirtualMember<MemberSpec> {
         return
       case 'superseded':
         this.isSuperseded = true
+        return
+      case 'stateNeeded':
+        this.crash()
+        this.#world.after(1, () => this.start())
         return
       case 'refused':
         this.refusals.push(output.code)

@@ -13,7 +13,10 @@ const MiB = 2 ** 20
 async function recoverWith(memory: number): Promise<{ keepsTree: boolean; keepsLock: boolean }> {
   await using ensemble = await TestEnsemble.create<3, unknown>(
     { size: 3, durable: true, networkDelayMs: 5, sessionTimeoutMs: 60_000 },
-    { memoryLimits: { heap: Infinity, memory }, limits: { tail: { entries: 3, bytes: MiB } } },
+    {
+      memoryLimits: { heap: Infinity, memory },
+      limits: { tail: { entries: 3, bytes: MiB }, checkpointEntries: 10, checkpointShare: 0 },
+    },
   )
   const [coord, other] = ensemble.coords.filter(({ member }) => member.role === 'follower') as [Coord, Coord]
   const member = ensemble.members().find(({ self }) => self.id === coord.member.id) as Member
@@ -39,11 +42,11 @@ async function recoverWith(memory: number): Promise<{ keepsTree: boolean; keepsL
 }
 
 describe('a store failure that is followed by a snapshot', () => {
-  it('keeps the sessions if three trees fit', async () => {
+  it('keeps the tree that its sessions saw if three trees fit', async () => {
     assert.deepEqual(await recoverWith(1024 * MiB), { keepsTree: true, keepsLock: true })
   })
 
-  it('gives up the sessions and their tree if only two fit', async () => {
-    assert.deepEqual(await recoverWith(40 * MiB), { keepsTree: false, keepsLock: false })
+  it('frees that tree if only two fit, but keeps the sessions', async () => {
+    assert.deepEqual(await recoverWith(40 * MiB), { keepsTree: false, keepsLock: true })
   })
 })

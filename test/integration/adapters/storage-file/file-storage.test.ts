@@ -4,6 +4,8 @@ import { once } from 'node:events'
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { ClassicLevel } from 'classic-level'
 import { asCoordError } from '../../../../adapters/storage-file/failures.ts'
 import { FileStore } from '../../../../adapters/storage-file/file-store.ts'
@@ -61,6 +63,32 @@ describe('FileStorage', () => {
     assert.equal(records.length, 5000)
     assert.ok(turns >= 10, `${turns} turns`)
     await second.close()
+  })
+
+  it('keeps no purged records on the heap while it reads the checkpoint', async () => {
+    setFlagsFromString('--expose-gc')
+    const heapBytes = (): number => {
+      runInNewContext('gc')()
+      return process.memoryUsage().heapUsed
+    }
+    const disk = new VirtualFileDisk()
+    const free = async () => ({ release: async () => {} })
+    const storage = (): Storage => new GuardedStorage(new FileStore(disk.files(), 0x20_0000, free), true)
+    const [first, second] = [storage(), storage()]
+    await first.open()
+    for (let zxid = 0; zxid < 30_000; )
+      await first.commit({ append: Array.from({ length: 100 }, () => record(++zxid, 1)) })
+    const zxid = 30_000n
+    await first.commit({ stage: { zxid, from: 0, chunks: [Uint8Array.of(1)] } })
+    await first.commit({ checkpoint: { zxid, chunks: 1 }, purgeThrough: zxid })
+    await first.close()
+    const before = heapBytes()
+    let grownBytes = Infinity
+    await second.open(async () => {
+      grownBytes = heapBytes() - before
+    })
+    await second.close()
+    assert.ok(grownBytes < 2_000_000, `${grownBytes} bytes`)
   })
 
   for (const survival of [nothingSurvives, everythingSurvives]) {

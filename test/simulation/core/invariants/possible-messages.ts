@@ -61,7 +61,7 @@ export class PossibleMessages implements Invariant {
     if (output.type === 'closeLink' && !harmless.test(output.reason)) {
       throw new Violation('PossibleMessages', `${member.name} closes a link: the other ${output.reason}`)
     }
-    if (output.type === 'send' && output.message.type === 'wantSnapshot') {
+    if (output.type === 'send' && output.message.type === 'wantSnapshot' && !member.peer?.zab.machine.isDropped) {
       throw new Violation('PossibleMessages', `${member.name} was sent a synchronization that does not fit its log`)
     }
   }

@@ -1,8 +1,20 @@
 /** Scenarios in which a learner needs a snapshot. */
 import assert from 'node:assert/strict'
+import { defaultOptions } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
-import { durable, isolate, performAt, restart, serving, startFounders, submitAt, worldOf, writeAt } from '../stage.ts'
+import {
+  durable,
+  isolate,
+  performAt,
+  restart,
+  serving,
+  startFounders,
+  submitAt,
+  volatile,
+  worldOf,
+  writeAt,
+} from '../stage.ts'
 import { crashAtEachStep, laggard } from './laggards.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
@@ -198,6 +210,50 @@ export const snapshots: readonly Scenario[] = [
       writeAt(world, other)
       const aheadMs = (other.peer?.zab.machine.clockMs as number) - before - (world.now - since)
       assert.ok(aheadMs < 100, `the log clock is ${aheadMs} ms early`)
+    }),
+  },
+  ...(['store', 'memory'] as const).map(
+    (kind): Scenario => ({
+      title: `a learner that has dropped its state is offered a DIFF, and recovers (${kind})`,
+      play: forSeeds(4, (seed) => {
+        const specs = kind === 'store' ? durable(3) : volatile(3)
+        const tail = { entries: 3, bytes: 1 << 20 }
+        const world = worldOf(specs, { seed, tail, chunkBytesMax: 1, latencyMs: 5, dropsState: true })
+        // In such a world, the second member has a long tail.
+        const [first, second, late] = world.members as [SimMember, SimMember, SimMember]
+        startFounders(world, 3).ask({ kind: 'transfer', name: first.name })
+        assert.ok(world.runFor(5000, () => world.leader === first && world.isServing()))
+        writeAt(world, first, 2)
+        isolate(world, late)
+        world.runFor(3000)
+        writeAt(world, first, 30)
+        world.network.heal()
+        assert.ok(world.runFor(5000, () => world.marks.has('sync.stateDropped')))
+        first.crash()
+        assert.ok(world.runFor(10_000, () => world.isServing([second, late])))
+        assert.ok(world.marks.has(kind === 'store' ? 'sync.reload' : 'sync.wantSnapshot'))
+        first.start()
+        settle(world)
+      }),
+    }),
+  ),
+  {
+    title: 'a learner discards its partial snapshot if the same leader then offers a DIFF',
+    play: forSeeds(4, (seed) => {
+      const tail = { entries: 3, bytes: 1 << 20 }
+      const { world, leader, member, other } = laggard(
+        { seed, tail, chunkBytesMax: 1, latencyMs: 5, checkpointEvery: 0 },
+        30,
+      )
+      member.start()
+      assert.ok(world.runFor(5000, () => (member.peer?.zab.reception?.chunks ?? 0) > 0))
+      other.crash()
+      Object.assign(world.options, { tail: defaultOptions.tail })
+      restart(leader)
+      assert.ok(world.runFor(10_000, () => world.isServing([leader, member])))
+      assert.equal(member.peer?.zab.reception, undefined)
+      other.start()
+      settle(world)
     }),
   },
 ]

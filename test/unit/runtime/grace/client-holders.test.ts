@@ -12,7 +12,7 @@ function begin() {
       sessions: { get: () => known, passwordHashOf: () => new Uint8Array(4) },
       tree: { ephemeralCount: () => 1 },
     },
-    zab: { self: { name: 'member' }, membershipState: { cluster: 'ensemble', founders: [] } },
+    zab: { self: { name: 'member' }, membershipState: { cluster: 'ensemble', founders: [] }, machine: {} },
   }
   const holderFile = { write: (record: HolderFile) => written.push(record), remove: () => {} }
   const holders = new ClientHolders({ holderFile, isDurable: false, peer: () => peer, places: () => [] } as never)

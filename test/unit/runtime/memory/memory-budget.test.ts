@@ -8,17 +8,30 @@ const memoryLimits = { heap: 256 * MiB, memory: 512 * MiB }
 const sizeOf = (mib: number) => ({ heap: mib * MiB, memory: mib * MiB, disk: 0 })
 
 describe("a member's memory budget", () => {
-  it('warns once when a second tree stops fitting, long before it rejects', () => {
-    const warnings: string[] = []
-    const budget = new MemoryBudget({ memoryLimits }, true, (message) => warnings.push(message))
-    budget.check(sizeOf(105))
-    assert.equal(warnings.length, 0)
-    for (const mib of [106, 104, 120]) budget.check(sizeOf(mib))
-    assert.match(warnings.join('\n'), /^.*set memoryBudget to at most 105 \* 2 \*\* 20\. `embedded-coord du` .*$/)
+  it('has room for one tree by default, and warns only shortly before it rejects', () => {
+    const budget = new MemoryBudget({ memoryLimits }, true, assert.fail)
+    budget.check(sizeOf(150))
+    assert.equal(budget.usageOf(sizeOf(150)).restartBytes, undefined)
     assert.deepEqual(
       [185, 200, 215].map((mib) => budget.usageOf(sizeOf(mib)).rejects),
       [undefined, 'backlog', 'growth'],
     )
+  })
+
+  it('warns once if a stated budget admits more than a restart can load', () => {
+    const warnings: string[] = []
+    const budget = new MemoryBudget({ memoryLimits, memoryBudget: 1000 * MiB }, true, (text) => warnings.push(text))
+    budget.check(sizeOf(210))
+    assert.equal(warnings.length, 0)
+    for (const mib of [211, 209, 220]) budget.check(sizeOf(mib))
+    assert.match(warnings.join('\n'), /^.*set memoryBudget to at most 210 \* 2 \*\* 20\. `embedded-coord du` .*$/)
+  })
+
+  it('counts the names that listings cache, unless the budget is stated', () => {
+    const used = { heap: 100 * MiB, memory: 300 * MiB, disk: 0, names: 60 * MiB }
+    const rejects = (memoryBudget?: number) =>
+      new MemoryBudget({ memoryLimits, memoryBudget }, true, assert.fail).usageOf(used).rejects
+    assert.deepEqual([rejects(), rejects(348 * MiB)], ['growth', undefined])
   })
 
   it('is absent with Infinity, and without known limits', () => {
