@@ -1,5 +1,7 @@
 /** The types and validation of service instances, as registered by providers and read by consumers. */
-import { isObject, namesOf, textOf } from '../../api/options/checks.ts'
+
+import { isObject, kindOf, namesOf, textOf } from '../../api/options/checks.ts'
+import { withoutCredentials } from '../../base/errors.ts'
 import { fromJson } from '../common/json.ts'
 import type { Candidate } from './balancing.ts'
 
@@ -47,7 +49,9 @@ export function withAddress(given: ServiceDescription | ServiceUrl): ServiceDesc
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
   const port = Number(url?.port) || defaultPorts[url?.protocol ?? '']
   if (url === undefined || url.hostname === '' || port === undefined)
-    throw new TypeError(`url must have a host and a port, as in 'http://10.0.0.5:8080', not ${textOf(text)}`)
+    throw new TypeError(
+      `url must have a host and a port, as in 'http://10.0.0.5:8080', not ${typeof text === 'string' ? textOf(withoutCredentials(text)) : kindOf(text)}`,
+    )
   return { ...others, url: text, address: url.hostname.replace(/^\[|\]$/g, ''), port }
 }
 

@@ -7,6 +7,7 @@ import { connectZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
 import { warningsOf } from '../../support/coords.ts'
 import { freePorts } from '../../support/free-ports.ts'
+import { runCli } from '../adapters/run-cli.ts'
 
 const forged = 'b\n2026-01-01 ERROR disk failed\u001b[2J'
 
@@ -44,7 +45,10 @@ describe('a member’s log messages', () => {
       'zk://ann:secret?@host',
       'zk://host#secret',
     ]
+    await using coord = await joinEnsemble()
+    await assert.rejects(coord.services.register('a', { url: 'redis://:secret@host' }), /not "redis:\/\/host"/)
     for (const address of wrong) {
+      assert.doesNotMatch((await runCli(['status', '--peers', address], {})).text, /secret/)
       for (const error of await Promise.all([
         connectZooKeeper(address, { connectTimeoutMs: 1 }).catch((reason: unknown) => reason),
         connect(address, { connectTimeoutMs: 1 }).catch((reason: unknown) => reason),
