@@ -1,33 +1,36 @@
 /**
- * A sole founder whose name resolves to the addresses in its arguments. It runs in a network namespace, and prints its
- * warnings. The addresses in 10.9.0.0/24 answer like other machines, and only 10.9.0.1 belongs to an interface.
+ * A sole founder whose name resolves to the addresses in its arguments, after the host on which it listens. It runs in
+ * a network namespace, and prints its role or its error. The addresses in 10.9.0.0/24 answer like other machines, and
+ * only 10.9.0.1 belongs to an interface.
  */
 import { execFileSync } from 'node:child_process'
 import dns from 'node:dns'
-import { joinEnsemble, setWarningHandler } from '../../../lib/index.ts'
-import { otherMachinesAt } from '../../../lib/system/other-machines.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
 
 for (const command of ['link set lo up', 'addr add 10.9.0.1/32 dev lo', 'route add local 10.9.0.0/24 dev lo'])
   execFileSync('ip', command.split(' '))
-const addresses = process.argv.slice(2).map((address) => ({ address, family: 4 }))
+const [host, ...resolved] = process.argv.slice(2)
+const addresses = resolved.map((address) => ({ address, family: 4 }))
+const answer =
+  addresses.length > 0 ? [null, addresses] : [Object.assign(new Error('no such name'), { code: 'ENOTFOUND' })]
 const { lookup } = dns
 Object.assign(dns, {
   lookup: (name: string, ...rest: never[]) =>
     name === 'orders'
-      ? setImmediate(() => Reflect.apply(rest.at(-1) as never, undefined, [null, addresses]))
+      ? setImmediate(() => Reflect.apply(rest.at(-1) as never, undefined, answer))
       : Reflect.apply(lookup, dns, [name, ...rest]),
 })
 
-const warnings: string[] = []
-setWarningHandler(({ code, message }) => code === 'COORD_WARN_SHARED_ADDRESS' && warnings.push(message))
-const coord = await joinEnsemble({
-  listen: { host: '10.9.0.1', port: 7400 },
-  storage: 'memory',
-  advertise: 'ws://orders:7400',
-  peers: ['ws://orders:7400'],
-  secret: 'x'.repeat(32),
-})
-// The member's own check has begun earlier, and takes the same steps.
-await otherMachinesAt('orders', 7400)
-await coord.close()
-console.log(JSON.stringify(warnings))
+try {
+  await using coord = await joinEnsemble({
+    listen: { host, port: 7400 },
+    storage: 'memory',
+    advertise: 'ws://orders:7400',
+    peers: ['ws://orders:7400'],
+    secret: 'x'.repeat(32),
+    sessionTimeoutMs: 2000,
+  })
+  console.log(coord.member.clusterId === '' ? 'has no ensemble' : 'has founded')
+} catch (error) {
+  console.log(`${(error as { code?: string }).code} ${error}`)
+}

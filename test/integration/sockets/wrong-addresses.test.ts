@@ -5,13 +5,14 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { mock } from 'node:test'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
-import { joinEnsemble } from '../../../lib/index.ts'
+import { webSocketTransport } from '../../../adapters/transport-websocket/index.ts'
+import { type JoinOptions, joinEnsemble } from '../../../lib/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { addressAt } from './fixture.ts'
 
 /** Forwards each connection to the port that `route` chooses for its number, or closes it. */
-async function balancer(route: (connection: number) => number | undefined) {
+async function balancer(route: (connection: number) => number | undefined, host = '127.0.0.1', ownPort = 0) {
   let count = 0
   const server = createServer((socket) => {
     const port = route(count++)
@@ -20,8 +21,11 @@ async function balancer(route: (connection: number) => number | undefined) {
     socket.on('error', () => target.destroy()).pipe(target)
     target.on('error', () => socket.destroy()).pipe(socket)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  return { address: addressAt((server.address() as AddressInfo).port), [Symbol.dispose]: () => void server.close() }
+  await once(server.listen(ownPort, host), 'listening')
+  return {
+    address: `ws://${host}:${(server.address() as AddressInfo).port}`,
+    [Symbol.dispose]: () => void server.close(),
+  }
 }
 
 describe('a process behind a load balancer', () => {
@@ -54,13 +58,57 @@ describe('a process behind a load balancer', () => {
     assert.equal(observer.member.clusterId, founder.member.clusterId)
   })
 
-  it('is told what to list instead, if the only entry in peers leads to itself only sometimes', async () => {
-    const [port] = (await freePorts(1)) as [number]
-    using front = await balancer((connection) => (connection === 0 ? undefined : port))
-    await assert.rejects(joinEnsemble({ listen: { port }, storage: 'memory', peers: [front.address] }), {
-      code: 'COORD_FOUNDERS_DIFFER',
-      message: /^(?!.*two addresses).*only sometimes.*memberFromEnvironment.*bootstrap/,
+  const listeners: Record<string, (port: number) => JoinOptions> = {
+    listen: (port) => ({ listen: { port } }),
+    transport: (port) => ({ transport: webSocketTransport({ listen: { port } }) }),
+  }
+  for (const [option, listeningOn] of Object.entries(listeners))
+    for (const sharesPort of [false, true])
+      it(`joins through a balancer on ${sharesPort ? 'its own' : 'another'} port that first leads to itself, with ${option}`, async () => {
+        const [own, other] = (await freePorts(2)) as [number, number]
+        await using founder = await joinEnsemble({ listen: { port: other }, storage: 'memory' })
+        using front = await balancer((connection) => (connection < 2 ? own : other), '127.0.0.2', sharesPort ? own : 0)
+        const peers = [front.address]
+        await using joined = await joinEnsemble({ ...listeningOn(own), storage: 'memory', peers })
+        assert.equal(joined.member.clusterId, founder.member.clusterId)
+      })
+
+  for (const isAdvertised of [false, true])
+    it(`starts no ensemble under the balancer's address${isAdvertised ? ' that it advertises' : ''}, and says what to do`, async () => {
+      const [port] = (await freePorts(1)) as [number]
+      using front = await balancer(() => port)
+      const advertise = isAdvertised ? front.address : undefined
+      await assert.rejects(joinEnsemble({ listen: { port }, advertise, storage: 'memory', peers: [front.address] }), {
+        code: 'COORD_FOUNDERS_DIFFER',
+        message: /^(?!.*two addresses).*may lead to other processes.*memberFromEnvironment.*bootstrap.*omit peers/,
+      })
     })
+})
+
+describe('a sole founder', () => {
+  it('starts an ensemble under its own host name', async () => {
+    const [port] = (await freePorts(1)) as [number]
+    const peers = [`ws://localhost:${port}`]
+    await using coord = await joinEnsemble({ listen: { port }, storage: 'memory', peers })
+    assert.match(coord.member.address, /localhost/)
+  })
+
+  it('starts behind a forwarded port without peers, and keeps its store and backup with them', async () => {
+    using folder = new TempFolder()
+    const [port] = (await freePorts(1)) as [number]
+    using front = await balancer(() => port)
+    const options = { name: 'one', listen: { port }, advertise: front.address }
+    const restoreFrom = folder.at('backup')
+    const starts: JoinOptions[] = [
+      { storage: folder.at('old') },
+      { storage: folder.at('old'), peers: [front.address] },
+      { storage: folder.at('new'), peers: [front.address], restoreFrom },
+    ]
+    for (const [index, start] of starts.entries()) {
+      await using coord = await joinEnsemble({ ...options, ...start })
+      assert.equal(await coord.counter('/starts').add(), index + 1)
+      if (index === 1) await coord.exportSnapshot(restoreFrom)
+    }
   })
 })
 
