@@ -27,10 +27,12 @@ describe('a client whose server restarts with a new certificate', () => {
     assert.equal(before.held, true)
     const port = Number(new URL(first.address).port)
     await first.close()
-    await using _second = await serve(port, renewedTls)
+    // On a fixed port, this resolves only after the wait of a new ensemble, when the client has long returned.
+    const second = serve(port, renewedTls)
     const states: string[] = []
     while (states.at(-1) !== 'connected') states.push((await once(child, 'message'))[0].state)
     assert.deepEqual(await ask(child, 'tell'), before)
     assert.deepEqual(states, ['suspended', 'connected'])
+    await (await second).close()
   })
 })
