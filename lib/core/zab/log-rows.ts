@@ -42,6 +42,10 @@ export class LogRows {
     return this.#end - this.#start
   }
 
+  get unpackedCount(): number {
+    return this.#end - this.#packedEnd
+  }
+
   /** The total number of entries in all batches. */
   get entries(): number {
     return this.#entries

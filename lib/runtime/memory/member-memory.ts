@@ -81,6 +81,7 @@ export class MemberMemory {
       budget.fitsBeside(
         [...new Set(states)].flatMap((held) => (held === undefined ? [] : estimateSize(held))),
         loaded,
+        peer.zab.log.unpackedCount,
       )
     if (fits(own, lease?.fallback, feed.seen?.whole, health.lastSeen?.whole)) return
     if (!fits(own, lease?.fallback)) lease?.releaseFallback()

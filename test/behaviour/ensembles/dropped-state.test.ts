@@ -113,6 +113,17 @@ describe('a member that needs a snapshot @slow', () => {
       assert.equal(/reading its store again/.test(members.warnings.join()), durable)
     })
 
+  it("estimates the size of the snapshot's jobs as the leader does", async () => {
+    await using members = await start(true)
+    const { ensemble, leader, late, other } = members
+    const submit = () => other.jobs('mails').submit(new Uint8Array(600))
+    await members.fallBehind(() => Promise.all(Array.from({ length: 500 }, submit)))
+    await members.assertWhole(late)
+    await ensemble.until(leader.sync())
+    const [ofLate, ofLeader] = [late, leader].map((coord) => coord.measurements.read().memory?.usedBytes ?? 0)
+    assert.ok(Math.abs((ofLate as number) - (ofLeader as number)) < 10_000, `${ofLate} and ${ofLeader} bytes`)
+  })
+
   it('exports no empty state if it is cut off during the transfer, and restarts with its data', async () => {
     await using members = await start(true)
     const { ensemble, leader, late, other } = members

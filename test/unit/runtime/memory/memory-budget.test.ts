@@ -34,6 +34,12 @@ describe("a member's memory budget", () => {
     assert.deepEqual([rejects(), rejects(348 * MiB)], ['growth', undefined])
   })
 
+  it('counts the unapplied log when it decides whether a snapshot fits beside the old tree', () => {
+    const budget = new MemoryBudget({ memoryLimits }, true, assert.fail)
+    const fits = (logRecords: number) => budget.fitsBeside([sizeOf(50)], sizeOf(150), logRecords)
+    assert.deepEqual([fits(0), fits(50_000)], [true, false])
+  })
+
   it('is absent with Infinity, and without known limits', () => {
     for (const options of [
       { memoryLimits, memoryBudget: Infinity },
