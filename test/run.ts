@@ -31,7 +31,7 @@ const folders: Readonly<Record<string, number>> = {
 
 /** The tests that take their ensemble from behaviour/modes/mode.ts. */
 const inEveryMode =
-  /^test\/(?:behaviour\/semantics|unit\/api|unit\/recipes)\/(?!.*(?:fallback|legacy))|\/(?:schedule-clocks|deleted-at-random)\./
+  /^test\/(?:behaviour\/semantics|unit\/api|unit\/recipes)\/(?!.*zookeeper)|\/(?:schedule-clocks|deleted-at-random)\./
 
 const { values, positionals: filters } = commandLineOf(import.meta.filename, {
   folder: { type: 'string', multiple: true, default: Object.keys(folders) },

@@ -379,12 +379,11 @@ describe('embedded-coord CLI', () => {
     assert.equal((await cli(['help'])).code, 0)
   })
 
-  it('reports that a member running version 0.1.0 does not support admin commands', async () => {
-    // A 0.1.0 member responds like this to an unknown subprotocol.
-    const old = createServer().on('upgrade', (_request, socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
-    const port = await listenOn(old)
+  it('reports that an address belongs to another HTTP server', async () => {
+    const other = createServer().on('upgrade', (_request, socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
+    const port = await listenOn(other)
     const { code, error } = await cli(['status'], { COORD_PEERS: `ws://127.0.0.1:${port}` })
-    assert.deepEqual([code, /version 0\.1\.0/.test(error)], [2, true])
-    old.close()
+    assert.deepEqual([code, /speaks HTTP, but not embedded-coord/.test(error)], [2, true])
+    other.close()
   })
 })

@@ -17,6 +17,7 @@ const watches = Object.entries<Watch>({
 })
 const triples = watches.flatMap((a) => watches.flatMap((b) => watches.map((c) => [a, b, c])))
 const variants = ['in turn', 'at once', 'without the first', 'without the second', 'after a reconnect'] as const
+const pathOf = (triple: typeof watches, variant: string): string => `/${triple.map(([name]) => name).join()} ${variant}`
 
 /** Sets every sequence of three watches on a path of its own, changes the nodes, and returns each listener's events. */
 async function eventsOf(
@@ -26,7 +27,7 @@ async function eventsOf(
 ): Promise<Record<string, string[][]>> {
   const events: Record<string, string[][]> = {}
   for (const triple of triples) {
-    const path = await client.create(`/${triple.map(([name]) => name).join()} ${variant}`)
+    const path = await client.create(pathOf(triple, variant))
     const lists = triple.map((): string[] => [])
     events[path] = lists
     const listeners = lists.map(
@@ -89,7 +90,15 @@ for (const [name, start] of Object.entries(servers))
           proxy.reset()
           return client.exists('/')
         }
-        assert.deepEqual(await eventsOf(client, variant, reconnect), await eventsOf(coord, variant))
+        const expected = await eventsOf(coord, variant)
+        // ZooKeeper's protocol cannot replay what a persistent watch has missed.
+        if (variant === 'after a reconnect')
+          for (const triple of triples)
+            for (const [at, [name]] of triple.entries()) {
+              const path = pathOf(triple, variant)
+              if (name === 'persistent' || name === 'recursive') expected[path]?.[at]?.unshift(`gap ${path}`)
+            }
+        assert.deepEqual(await eventsOf(client, variant, reconnect), expected)
       })
   })
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { connectZooKeeper, serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
 import { joinEnsemble } from '../../../../lib/index.ts'
 
-const unsupported = { code: 'COORD_UNIMPLEMENTED', message: /Durable steps are not available on Apache ZooKeeper/ }
+const unsupported = { code: 'COORD_UNIMPLEMENTED', message: /durable steps are not available on Apache ZooKeeper/ }
 
 describe('durable steps over connectZooKeeper', () => {
   it('are rejected with COORD_UNIMPLEMENTED before any step runs or any child job is submitted', async () => {

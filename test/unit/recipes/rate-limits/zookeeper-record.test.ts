@@ -4,7 +4,7 @@ import { countingAt, joined } from '../../../../lib/recipes/rate-limits/zookeepe
 
 const perMs = 1000
 
-describe('permit accounting in the znode-based fallback rate limit', () => {
+describe("permit accounting in the rate limit for ZooKeeper's servers", () => {
   it('stops counting a permit one period after the end of its time bucket', () => {
     const grant = { from: 0, until: 100, uses: 3 }
     assert.deepEqual(countingAt([grant], 1099, perMs), [grant])

@@ -1,10 +1,10 @@
-/** The znode-based fallback for ensembles whose state machine cannot decide rate limits. */
+/** The rate limit that is built from znodes, because ZooKeeper's servers cannot decide permits. */
 import assert from 'node:assert/strict'
 import { ZooKeeperRateLimit } from '../../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { rateLimitCases } from '../rate-limit-cases.ts'
 
-describe('the znode-based fallback rate limit', () => {
+describe("the rate limit for ZooKeeper's servers", () => {
   rateLimitCases((coord, name, options) => new ZooKeeperRateLimit(coord.recipeContext(), name, options))
 
   for (const order of ['shorter period first', 'longer period first'])
