@@ -32,5 +32,5 @@ try {
   })
   console.log(coord.member.clusterId === '' ? 'has no ensemble' : 'has founded')
 } catch (error) {
-  console.log(`${(error as { code?: string }).code} ${error}`)
+  console.log(`${(error as { code?: string }).code} ${String(error)}`)
 }
