@@ -28,6 +28,8 @@ export function createContextStorage<T>(): ContextStorage<T> {
 /** Browsers expose no process id, so this is a placeholder. */
 export const processId = 0
 
+export const hasErrorExitCode = (): boolean => false
+
 export const describeValue = (value: object): string => JSON.stringify(value)
 
 export const printWarning = (code: string, message: string, detail: string | undefined): void =>

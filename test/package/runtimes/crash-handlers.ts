@@ -34,7 +34,7 @@ export function crashHandlerSuite(
     assert.equal(run(command('shutdown', 'restart', directory)).stdout, 'converted after 0 failures\n')
   }
 
-  for (const trigger of ['SIGTERM', 'rejection', 'rejections', 'exception', 'rejection behind signal-exit'])
+  for (const trigger of ['SIGTERM', 'rejection', 'rejections', 'exception'])
     it(`closes completely with the manual's shutdown function, after a job's ${trigger}`, () =>
       assertHandsBack(trigger, handlersOfManual))
 

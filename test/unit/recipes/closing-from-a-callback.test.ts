@@ -1,8 +1,8 @@
 /** A job, a task or a schedule run closes the handle that runs it. */
 import assert from 'node:assert/strict'
 import type { Client, Coord } from '../../../lib/index.ts'
-import { jobs, schedule } from '../../../lib/recipes/index.ts'
-import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { jobs, lock, schedule } from '../../../lib/recipes/index.ts'
+import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { testWith } from '../../support/with-fixture.ts'
 
@@ -36,33 +36,54 @@ describe('closing from a callback @slow', () => {
   afterEach(() => warnings[Symbol.dispose]())
 
   for (const [recipe, start] of Object.entries(recipes))
-    for (const [target, close] of Object.entries(closers).slice(0, recipe === 'job' ? undefined : 3))
-      test(`a ${recipe} awaits the close() of ${target}, and is not repeated`, async (ensemble) => {
+    for (const [target, close] of Object.entries(closers).slice(0, recipe === 'job' ? undefined : 3)) {
+      /** Runs `callback` once in the first process, and returns the number of runs that the second one gets. */
+      const runOnce = async (
+        ensemble: TestEnsemble<3, unknown>,
+        callback: (closeOwn: () => Promise<void>, signal: AbortSignal) => Promise<void>,
+      ): Promise<number> => {
         const [coord, other] = ensemble.coords
         const [own, others] = [coord.namespace('/app'), other.namespace('/app')]
         await ensemble.until(Promise.all([others.jobs('mails').submit(1), others.workers('/tasks').submit(1)]))
-        let [waitedMs, runs, laterRuns] = [Number.NaN, 0, 0]
-        const handle: Handle = await ensemble.until(
-          Promise.resolve(
-            start(own, async () => {
-              runs += 1
-              await ensemble.sleep(500)
-              const began = ensemble.now
-              await close(handle, own, coord)
-              waitedMs = ensemble.now - began
-              await ensemble.sleep(100)
-            }),
-          ),
-        )
+        let [runs, laterRuns] = [0, 0]
+        const started = start(own, async (signal) => {
+          runs += 1
+          await ensemble.sleep(500)
+          await callback(() => close(handle, own, coord), signal)
+        })
+        const handle: Handle = await ensemble.until(Promise.resolve(started))
         await ensemble.advance(200)
         await ensemble.until(Promise.resolve(start(others, async () => void laterRuns++)))
-        await ensemble.advance(40_000)
-        const hasLimit = target.includes('coord') || (target === 'its handle' && recipe !== 'schedule run')
-        assert.ok(waitedMs < (hasLimit ? 1600 : 10_100), `${waitedMs}`)
-        assert.deepEqual([runs, laterRuns > 0], [1, recipe === 'schedule run'])
+        await ensemble.advance(45_000)
+        assert.equal(runs, 1)
         assert.equal(coord.state === 'closed', target.includes('coord'))
+        return laterRuns
+      }
+
+      test(`a ${recipe} that awaits the close() of ${target} is resumed, and another process takes over`, async (ensemble) => {
+        let isResumed = false
+        const laterRuns = await runOnce(ensemble, async (closeOwn) => {
+          await closeOwn()
+          isResumed = true
+        })
+        assert.ok(isResumed)
+        assert.ok(laterRuns > 0)
+        if (recipe === 'job' || recipe === 'task') assert.match(warnings.messages.join(), /is still running although/)
+      })
+
+      if (target.includes('withLock')) continue
+      test(`the close() of ${target} waits for the ${recipe} that has called it to obey its signal`, async (ensemble) => {
+        const order: string[] = []
+        await runOnce(ensemble, async (closeOwn, signal) => {
+          void closeOwn().then(() => order.push('closed'))
+          while (!signal.aborted) await ensemble.sleep(10)
+          await ensemble.sleep(200)
+          order.push('returned')
+        })
+        assert.deepEqual(order, ['returned', 'closed'])
         assert.doesNotMatch(warnings.messages.join(), /still|waited/)
       })
+    }
 
   for (const [recipe, start] of Object.entries(recipes).slice(0, 3))
     for (const [target, close] of Object.entries(closers).slice(1, 4))
@@ -86,11 +107,16 @@ describe('closing from a callback @slow', () => {
         assert.equal(laterRuns, 1)
       })
 
-  test('a job awaits the close() of its own session', async (ensemble) => {
+  test('a job closes its own session, and returns', async (ensemble) => {
     const [coord] = ensemble.coords
     const session = await ensemble.until(coord.openSession())
     const job = await ensemble.until(coord.jobs('mails').submit(1))
-    await ensemble.until(jobs(session, 'mails').work(() => session.close().then(() => 'sent')))
+    await ensemble.until(
+      jobs(session, 'mails').work(() => {
+        void session.close()
+        return 'sent'
+      }),
+    )
     assert.equal(await ensemble.until(job.result()), 'sent')
   })
 
@@ -142,31 +168,67 @@ describe('closing from a callback @slow', () => {
     assert.deepEqual(order, ['returned', 'closed'])
   })
 
-  test('callers wait for the other jobs but not for each other, and then get their own grace period', async (ensemble) => {
-    const [coord] = ensemble.coords
-    const mails = coord.jobs<string, string>('mails')
-    const order: string[] = []
-    const worker: Handle = await ensemble.until(
-      mails.work(
-        async (kind, { signal }) => {
-          await ensemble.sleep(200)
-          if (kind === 'slow') await ensemble.sleep(4000)
-          else {
-            await worker.close()
-            order.push('resumed')
-            await ensemble.sleep(kind === 'endless' ? 3000 : 1200)
-          }
-          order.push(`${kind} ${signal.aborted ? 'aborted' : 'done'}`)
-          return kind
-        },
-        { capacity: 3 },
-      ),
+  test('a job that exits after the close() of its coord leaves no lock behind', async (ensemble) => {
+    const [coord, other] = ensemble.coords
+    await ensemble.until(coord.lock('/ledger'))
+    await ensemble.until(other.jobs('mails').submit(1))
+    await ensemble.until(
+      new Promise((resolve) => {
+        void coord.jobs('mails').work(async () => {
+          void coord.close().then(() => resolve(ensemble.crash(coord, { silently: true })))
+          await ensemble.sleep(5000)
+        })
+      }),
     )
-    const [quick] = await ensemble.until(Promise.all(['quick', 'endless', 'slow'].map((kind) => mails.submit(kind))))
-    await ensemble.advance(1000)
-    await ensemble.until(worker.close())
-    assert.deepEqual(order, ['slow aborted', 'resumed', 'resumed', 'quick done', 'endless aborted'])
-    assert.equal(await ensemble.until(quick?.result() ?? Promise.resolve('')), 'quick')
+    await ensemble.advance(500)
+    assert.ok(await ensemble.until(other.tryLock('/ledger')))
+  })
+
+  test('every lock stays until the job that has called close() has returned', async (ensemble) => {
+    const [coord, other] = ensemble.coords
+    const session = await ensemble.until(coord.openSession())
+    const taken = [coord.lock('/a'), coord.namespace('/b').lock('/c'), lock(session, '/d')]
+    const locks = await ensemble.until(Promise.all([...taken, coord.semaphore('/e', 1).acquire()]))
+    await ensemble.until(
+      coord.jobs('mails').work(async () => {
+        void coord.close()
+        await ensemble.sleep(1700)
+        return locks.map(({ held }) => held)
+      }),
+    )
+    const job = await ensemble.until(other.jobs('mails').submit(1))
+    assert.deepEqual(await ensemble.until(job.result()), [true, true, true, true])
+  })
+
+  for (const caller of ['the run', 'other code'])
+    test(`runs do not overlap if ${caller} closes a schedule during a batch of 50 s`, async (ensemble) => {
+      const order: string[] = []
+      const close = (): void => void first.close().then(() => order.push('closed'))
+      const first = ensemble.coords[0].schedule('report', { everyMs: 5000 }, async () => {
+        if (caller === 'the run') close()
+        await ensemble.sleep(50_000)
+        order.push('returned')
+      })
+      await ensemble.until(new Promise((resolve) => first.once('fired', resolve)))
+      if (caller !== 'the run') close()
+      ensemble.coords[1].schedule('report', { everyMs: 5000 }, () => order.push('next'))
+      await ensemble.advance(60_000)
+      const expected = caller === 'the run' ? ['closed', 'returned', 'next'] : ['returned', 'closed', 'next']
+      assert.deepEqual(order.slice(0, 3), expected)
+    })
+
+  test('a running job leaves process.emit and the listeners of process alone', async (ensemble) => {
+    const events = ['uncaughtExceptionMonitor', 'uncaughtException', 'unhandledRejection']
+    const inspect = (): unknown[] => [
+      Object.hasOwn(process, 'emit'),
+      ...events.map((name) => process.listenerCount(name)),
+    ]
+    const before = inspect()
+    const mails = ensemble.coords[0].jobs('mails')
+    await ensemble.until(mails.work(inspect))
+    const job = await ensemble.until(mails.submit(1))
+    assert.deepEqual(await ensemble.until(job.result()), before)
+    assert.deepEqual(before.slice(0, 2), [false, 0])
   })
 
   test('a timer of a finished run waits like any other caller', async (ensemble) => {
@@ -180,25 +242,12 @@ describe('closing from a callback @slow', () => {
     assert.deepEqual(order, ['run', 'run', 'returned', 'closed'])
   })
 
-  test('a run awaits the close() of a namespace that is already closing', async (ensemble) => {
-    const namespace = ensemble.coords[0].namespace('/app')
-    let hasReturned = false
-    const report = namespace.schedule('report', { everyMs: 5000 }, async () => {
-      await ensemble.sleep(3000)
-      await namespace.close()
-      hasReturned = true
-    })
-    await ensemble.until(new Promise((resolve) => report.once('fired', resolve)))
-    await ensemble.until(namespace.close())
-    assert.ok(hasReturned)
-  })
-
   test('an outside caller still waits for a run that has begun to close its namespace', async (ensemble) => {
     const namespace = ensemble.coords[0].namespace('/app')
     const session = await ensemble.until(namespace.openSession())
     let hasReturned = false
     const report = schedule(session, 'report', { everyMs: 5000 }, async () => {
-      await namespace.close()
+      void namespace.close()
       await ensemble.sleep(5000)
       hasReturned = true
     })

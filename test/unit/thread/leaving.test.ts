@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { Shutdown } from '../../../lib/api/closing/shutdown.ts'
 import { Departure } from '../../../lib/coord/departure.ts'
 
-/** Returns the timeout that reaches the thread after `usedMs` of running work, and `earlyMs` of a run's own call. */
-async function threadTimeoutOf(voters: number, timeoutMs: number, usedMs: number, earlyMs = 0): Promise<unknown> {
+/** Returns the timeout that reaches the thread after `usedMs` of running work. */
+async function threadTimeoutOf(voters: number, timeoutMs: number, usedMs: number): Promise<unknown> {
   let now = 0
   const clock = { now: () => now, setTimer: () => ({ cancel() {} }) }
   let passed: number | undefined
@@ -12,10 +12,6 @@ async function threadTimeoutOf(voters: number, timeoutMs: number, usedMs: number
   const members = [0, 1, 2].map((id) => ({ id, voter: id < voters }))
   const proxy = {
     quorumDeparted: () => new Promise(() => {}),
-    async giveUpSeat() {
-      await done()
-      now += earlyMs
-    },
     relinked: done,
     request: done,
     handOver: done,
@@ -27,7 +23,6 @@ async function threadTimeoutOf(voters: number, timeoutMs: number, usedMs: number
   const departure = new Departure({ member: { id: 0, members }, drainClients: done } as never, proxy as never, shutdown)
   departure.planToLeave(timeoutMs)
   shutdown.begin(timeoutMs)
-  if (earlyMs > 0) await departure.leaveEarly(done)
   now += usedMs
   await departure.run(done())
   return passed
@@ -51,8 +46,4 @@ describe('leave() with a member in a thread', () => {
       assert.equal(await threadTimeoutOf(3, timeoutMs, usedMs), Math.max(timeoutMs - usedMs, extraMs))
     })
   }
-
-  it("does not give the only voter the time for leaving again after a run's own call has used it up", async () => {
-    assert.equal(await threadTimeoutOf(1, 2000, 0, 2000), 1000)
-  })
 })

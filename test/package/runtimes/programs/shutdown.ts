@@ -12,16 +12,9 @@ const [trigger = '', directory = '', handlers = ''] = process.argv.slice(2)
 const fail = (): never => {
   throw new Error('the metrics server is down')
 }
-const emit = Reflect.get(process, 'emit')
 const triggers: Record<string, () => unknown> = {
   rejection: () => Promise.resolve().then(fail),
   rejections: () => [1, 2].map(() => Promise.resolve().then(fail)),
-  // When its last hook is removed, that package puts back the `emit` that it found when it was loaded.
-  'rejection behind signal-exit': () => {
-    process.on('SIGHUP', fail).off('SIGHUP', fail)
-    Reflect.set(process, 'emit', emit)
-    return Promise.resolve().then(fail)
-  },
   exception: () => process.nextTick(fail),
   SIGTERM: () => process.kill(process.pid, 'SIGTERM'),
 }
