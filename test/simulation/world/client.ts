@@ -136,14 +136,14 @@ export class WorldClient {
       }
       case 'setData': {
         const { path } = operation
-        const version = this.#version(path, operation.version)
+        const version = this.#version(path, operation.version) ?? -1
         const stat = await recorder.perform(() => api.setData(path, this.#value(), { version, signal }))
         if (stat !== undefined) this.#versions.set(path, stat.version)
         return
       }
       case 'delete': {
         const { path, recursive } = operation
-        const version = this.#version(path, operation.version)
+        const version = this.#version(path, operation.version) ?? -1
         await recorder.perform(() => api.delete(path, { version, recursive, signal }))
         return
       }
@@ -175,7 +175,7 @@ export class WorldClient {
       case 'multi': {
         const operations = operation.operations.map((sub) => this.#sub(sub))
         const ifHeld = operation.ifHeld ? this.#held : undefined
-        const results = await recorder.perform(() => api.multi(operations, { ifHeld, signal }))
+        const results = await recorder.perform(() => api.multi(operations, { ...(ifHeld && { ifHeld }), signal }))
         results?.forEach((result, index) => {
           const sub = operation.operations[index]
           if (result.type === 'create' && sub?.type === 'create') this.#onMade(result.path, sub.mode, result.stat.czxid)
@@ -248,7 +248,7 @@ export class WorldClient {
 
   #sub(sub: SubOperation): MultiOperation<Uint8Array> {
     if (sub.type === 'create') return { ...sub, data: this.#value() }
-    const version = this.#version(sub.path, sub.version)
+    const version = this.#version(sub.path, sub.version) ?? -1
     return sub.type === 'setData'
       ? { type: 'setData', path: sub.path, data: this.#value(), version }
       : { type: sub.type, path: sub.path, version }

@@ -51,24 +51,33 @@ const same: Client<Order> = orders.namespace('/new')
 const plain: Client<Uint8Array> = bytes.namespace('/bytes', { valueEncoding: undefined })
 
 await orders.create('/1', { total: 3 }, { mode, acl, ttlMs: count, parents: flag, signal })
-await orders.delete('/1', { version: count, recursive: flag, signal })
+await orders.delete('/1', { version: count ?? -1, recursive: flag, signal })
 await orders.exists('/1', { watch: undefined, consistency: undefined, signal })
 const { data, stat } = await same.getData('/1', { watch: ({ zxid }) => zxid > 0n })
 const total: number | undefined = data?.total
 await same.setData('/1', undefined, { version: stat.version })
-await same.setData('/1', { total: total ?? 0 }, { version: count })
+await same.setData('/1', { total: total ?? 0 }, { version: count ?? -1 })
 await plain.getChildren('/', { limit: count, after: text })
 await orders.setQuota('/1', { count, bytes: count, hardCount: count, hardBytes: count }, { signal })
 
 const [created, , changed] = await orders.multi(
   [
     { type: 'create', path: '/3', data: { total: 1 }, mode, acl, ttlMs: count },
-    { type: 'check', path: '/3', version: count },
-    { type: 'setData', path: '/3', data: undefined, version: count },
-    { type: 'delete', path: '/3', version: count },
+    { type: 'check', path: '/3', version: count ?? -1 },
+    { type: 'setData', path: '/3', data: undefined, version: count ?? -1 },
+    { type: 'delete', path: '/3', version: count ?? -1 },
   ],
-  { ifHeld: undefined, signal },
+  { signal },
 )
+// A condition is the exception, because the write would be unconditional without it.
+// @ts-expect-error
+await same.setData('/1', undefined, { version: count })
+// @ts-expect-error
+await same.multi([{ type: 'delete', path: '/1', version: count }])
+// @ts-expect-error
+await same.multi([], { ifHeld: same.election('/leader').term })
+// @ts-expect-error
+same.transaction().check('/1', count)
 const zxids: bigint[] = [created.stat.czxid, changed.stat.mzxid]
 for (const result of await orders.transaction().create('/4', { total: 1 }).delete('/4').commit({ signal })) {
   if (result.type === 'create') zxids.push(result.stat.czxid)

@@ -1,11 +1,9 @@
 /** Conditions, the order of a client's reads and writes, large values, and views of a key-value store. */
 import assert from 'node:assert/strict'
-import { warnedGuards } from '../../../../lib/api/options/guards.ts'
-import type { Coord } from '../../../../lib/index.ts'
+import { type Client, type Coord, READ_ACL } from '../../../../lib/index.ts'
 import type { KeyValue } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { followerOf } from '../../../support/coords.ts'
-import { capturedWarnings } from '../../../support/system-faults.ts'
 
 const start = () => createTestEnsemble({ size: 3, valueEncoding: 'json', networkDelayMs: 1, sessionTimeoutMs: 60_000 })
 type Ensemble = Awaited<ReturnType<typeof start>>
@@ -31,24 +29,40 @@ describe('a condition that is undefined', () => {
     assert.equal(await store.get('k'), '4711')
   })
 
-  test('causes one warning as version or ifHeld, and keeps its meaning', async (_, coord) => {
-    await coord.create('/a')
-    const cases: [string, () => Promise<unknown>][] = [
-      ['version', () => coord.setData('/a', 1, { version: undefined })],
-      ['version', () => coord.create('/b').then(() => coord.delete('/b', { version: undefined }))],
-      ['version', () => coord.multi([{ type: 'check', path: '/a', version: undefined }])],
-      ['version', () => coord.transaction().setData('/a', 1, undefined).commit()],
-      ['ifHeld', () => coord.multi([{ type: 'check', path: '/a' }], { ifHeld: undefined })],
-    ]
-    for (const [guard, write] of cases) {
-      using warnings = capturedWarnings()
-      warnedGuards.clear()
-      await coord.transaction().setData('/a', 1).check('/a').commit()
-      assert.equal(warnings.messages.join(), '')
-      await write()
-      await write()
-      assert.equal(warnings.messages.filter((text) => text.includes(`${guard}: undefined`)).length, 1)
-    }
+  const version = undefined as never
+  const writes: Record<string, (client: Client<unknown>, path: string) => Promise<unknown>> = {
+    setData: (client, path) => client.setData(path, 2, { version }),
+    delete: (client, path) => client.delete(path, { version }),
+    setAcl: (client, path) => client.setAcl(path, READ_ACL, { version }),
+    multi: (client, path) => client.multi([{ type: 'setData', path, data: 2, version }]),
+    'a transaction': (client, path) => client.transaction().delete(path, version).commit(),
+    'a check': (client, path) => client.transaction().create('/other').check(path, version).commit(),
+  }
+  for (const [name, write] of Object.entries(writes))
+    test(`is rejected as the version of ${name}, or means a missing node`, async (_, coord) => {
+      await coord.create('/a', 1)
+      const before = await coord.exists('/a')
+      await assert.rejects(write(coord, '/a'), { name: 'TypeError', message: /version must not be undefined/ })
+      await assert.rejects(write(coord, '/missing'), { code: 'COORD_NO_NODE', path: '/missing' })
+      assert.deepEqual([await coord.exists('/a'), await coord.exists('/other')], [before, undefined])
+    })
+
+  test('is rejected as ifHeld, which is the term of a candidate that does not lead', async (_, coord) => {
+    const write = coord.multi([{ type: 'create', path: '/a' }], { ifHeld: undefined as never })
+    await assert.rejects(write, { name: 'TypeError', message: /ifHeld must not be undefined/ })
+    assert.equal(await coord.exists('/a'), undefined)
+  })
+
+  test('is rejected in step.write, unless the operation is a create', async (_, coord) => {
+    const jobs = coord.jobs<'create' | 'setData'>('orders')
+    const worker = await jobs.work(
+      (type, run) => run.step('save', (step) => step.write({ type, path: '/a', data: type, version } as never)),
+      { attempts: 1 },
+    )
+    worker.on('failed', () => {})
+    await (await jobs.submit('create')).result()
+    await assert.rejects((await jobs.submit('setData')).result(), /version must not be undefined/)
+    assert.equal((await coord.getData('/a')).data, 'create')
   })
 })
 
