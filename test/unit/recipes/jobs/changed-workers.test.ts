@@ -115,7 +115,7 @@ describe('a worker with fewer attempts @slow', () => {
 })
 
 describe('a sleep that a deploy turns into a wait with a timeout', () => {
-  it('keeps its deadline', async () => {
+  it('gets the timeout of the wait, counted from the end of the sleep', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const orders = ensemble.coords[0].jobs('orders')
     const old = await ensemble.until(orders.work((_order, run) => run.sleep('pause', 10_000)))
@@ -125,6 +125,8 @@ describe('a sleep that a deploy turns into a wait with a timeout', () => {
     await ensemble.until(
       orders.work(async (_order, run) => (await run.waitFor('pause', { timeoutMs: 10_000 })) ?? 'over'),
     )
-    assert.equal(await ensemble.until(job.result(), 7000), 'over')
+    await ensemble.advance(14_000)
+    assert.equal((await ensemble.until(job.status()))?.state, 'waiting')
+    assert.equal(await ensemble.until(job.result(), 2000), 'over')
   })
 })

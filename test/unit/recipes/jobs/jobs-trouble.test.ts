@@ -47,7 +47,7 @@ describe('a job queue under adverse conditions', () => {
       await ensemble.until(other.jobs('mails').submit('later', { delayMs: 1_800_000 }))
       await ensemble.until(other.workers('/tasks').submit('now'))
       await ensemble.advance(20_000)
-      assert.deepEqual(runs, { jobs: 0, tasks: 7 }, which)
+      assert.deepEqual(runs, { jobs: 0, tasks: 5 }, which)
     }
   })
 

@@ -262,18 +262,18 @@ describe('the retry of a task', () => {
     assert.deepEqual([tried.length, new Set(tried).size], [4, 1])
   })
 
-  test('moves a partition to another worker that is equally loaded @slow', async (ensemble) => {
-    const { tried, attempt } = failing(2)
+  test('moves a partition to another worker from its second failure in a row @slow', async (ensemble) => {
+    const { tried, attempt } = failing(3)
     const workers = await start(ensemble, {}, (worker, run) => {
       attempt(worker)
       return untilAborted(run)
     })
     await ensemble.until(workers.partition({ a: 1 }))
     await ensemble.advance(5000)
-    assert.deepEqual(sorted(tried), [0, 1, 2])
+    assert.deepEqual([tried[0], sorted(tried.slice(1))], [tried[1], [0, 1, 2]])
   })
 
-  test('keeps partitions balanced, and interrupts no healthy partition @slow', async (ensemble) => {
+  test('interrupts no healthy partition, and restores the balance with one move after a steady run @slow', async (ensemble) => {
     const { attempt } = failing(2)
     const started: string[] = []
     const workers = await start(ensemble, {}, (worker, run, value) => {
@@ -284,6 +284,8 @@ describe('the retry of a task', () => {
     await ensemble.until(workers.partition({ a: 'a', b: 'b', c: 'c' }))
     await ensemble.advance(5000)
     assert.deepEqual(started.sort(), ['a', 'a', 'a', 'b', 'c'])
+    await ensemble.advance(300_000)
+    assert.equal(started.length, 6)
     assert.deepEqual(
       (await ensemble.until(workers.status())).workers.map(({ tasks }) => tasks),
       [1, 1, 1],

@@ -146,7 +146,7 @@ describe('a submitted task @slow', () => {
     const pauses = tries.slice(1).map((time, index) => Math.round((time - (tries[index] as number)) / 100) / 10)
     assert.ok(tries.length > before, 'it is tried')
     for (const [index, pause] of pauses.entries()) {
-      const right = Math.min(0.2 * 2 ** index, 30)
+      const right = 2 ** index
       assert.ok(pause >= right - 0.1 && pause < right + 1, `${pauses.join()}`)
     }
   })
