@@ -103,7 +103,7 @@ describe('the keyValue operation', () => {
   const needs: readonly (readonly [label: string, command: KeyCommand, onStore: string, onKey: string])[] = [
     ['create a key', set('new', '2'), 'c', ''],
     ['overwrite a key', set('old', '2'), '', 'w'],
-    ["change a key's TTL", set('old', '2', { ttlMs: 5 }), 'cd', 'w'],
+    ["change a key's TTL", set('old', '2', { ttlMs: 5 }), '', 'w'],
     ['compare and set a key', set('old', '2', { expected: bytes('1') }), '', 'rw'],
     ['compare a key with a wrong value', set('old', '2', { expected: bytes('0') }), '', 'r'],
     ['find that a key exists', set('old', '2', { action: actions.setIfAbsent }), 'c', ''],
@@ -123,6 +123,17 @@ describe('the keyValue operation', () => {
       assert.equal(isDenied(onStore, onKey), false)
       for (const missing of onStore) assert.ok(isDenied('cdrw'.replace(missing, ''), 'cdrw'), `store: ${missing}`)
       for (const missing of onKey) assert.ok(isDenied('cdrw', 'cdrw'.replace(missing, '')), `key: ${missing}`)
+    })
+
+  for (const level of [11, 12])
+    it(`${level === 11 ? 'replaces' : 'keeps'} the node of a key whose TTL changes at level ${level}`, () => {
+      const fixture = withStore()
+      fixture.level = level
+      const czxidAfter = (ttlMs: number): bigint | undefined => {
+        run(fixture, set('ann', '1', { ttlMs }))
+        return fixture.state.tree.find('/store/ann')?.czxid
+      }
+      assert.equal(new Set([0, 5000, 9000, 0].map(czxidAfter)).size, level === 11 ? 4 : 1)
     })
 
   it("applies the requested ACL only to new keys, and defaults to the store's ACL", () => {
