@@ -15,7 +15,7 @@ const keysOf = async (shards: Workers<unknown>): Promise<string> =>
 
 describe('the declaration of partitions', () => {
   test('restarts only the partitions whose value has changed, after their runs have stopped', async (ensemble) => {
-    const first = ensemble.coords[0].namespace('/app').workers('/shards')
+    const first = ensemble.coords[0].namespace('/app').workers<string>('/shards')
     const second = ensemble.coords[1].workers('/app/shards')
     const events: string[] = []
     await ensemble.until(
