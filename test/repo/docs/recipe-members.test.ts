@@ -100,8 +100,8 @@ const recipes: Readonly<Record<string, Recipe>> = {
 
 /** Types that only describe an argument that is documented elsewhere. */
 const argumentTypes = ['AnyRecipeTarget', 'RecipeTarget', 'ChildJobQueue', 'HandleOptions']
-/** timeouts.md documents `signal` for all recipes, and upgrading.md lists the deprecated `ifValue`. */
-const commonFields = ['signal', 'ifValue']
+/** timeouts.md documents `signal` for all recipes. */
+const commonFields = ['signal']
 
 const report = textOf('api/current.txt')
 const matchesOf = (text: string, pattern: RegExp): string[] => [
