@@ -393,6 +393,29 @@ describe('an inherited ACL @slow', () => {
     },
   )
 
+  for (const [what, use] of Object.entries({
+    'a job queue': (app: App, name: string, options: Options) => app.jobs(name, options).submit(1),
+    'a topic': (app: App, name: string, options: Options) => app.topic(`/jobs/${name}`, options).publish(1),
+  }))
+    scenario(`follows through a folder that ${what} with an ACL of its own has created`, async (scene) => {
+      const [owner, service, guest] = [scene.owner, scene.service, scene.guest].map((app) => app.namespace('/payroll'))
+      assert.ok(owner && service && guest)
+      await scene.owner.setAcl('/payroll', [entry('owner'), entry('old')])
+      await scene.guest.addAuth('digest', 'old:pw')
+      await scene.service.addAuth('digest', 'new:pw')
+      await guest.sync()
+      await use(guest, 'own', { acl: CREATOR_ALL_ACL })
+      await use(owner, 'before', {})
+      const rotated = [entry('owner'), entry('new'), entry('auditor', 'r')]
+      await scene.owner.setAcl('/payroll', rotated)
+      await service.sync()
+      for (const name of ['before', 'after']) {
+        await use(service, name, {})
+        assert.deepEqual((await service.getAcl(`/jobs/${name}`)).acl, rotated)
+      }
+      assert.equal(await codeOf(service.getChildren('/jobs/own')), 'COORD_NO_AUTH')
+    })
+
   scenario('is copied even if it has the maximum length', async ({ owner }) => {
     const acl = [entry('owner'), ...Array.from({ length: aclLimits.entries - 1 }, (_, id) => entry(`u${id}`, 'r'))]
     await owner.counter('/payroll/before').add()
