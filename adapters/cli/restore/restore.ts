@@ -3,6 +3,7 @@
  * a new zxid, so no fencing token decreases.
  */
 import { CoordError, ignoring } from '../../../lib/base/errors.ts'
+import { isPermitted, noIdentities } from '../../../lib/core/tree/acl.ts'
 import type { AclEntry } from '../../../lib/index.ts'
 import { below, parentOf } from '../../../lib/recipes/common/paths.ts'
 import { type CopyCounts, type CopyOptions, copyTree } from '../copy-tree.ts'
@@ -52,6 +53,7 @@ export class Restore {
   async survey(): Promise<readonly string[]> {
     const { from, to, fromPath, toPath, progress } = this.#options
     this.#checkSource()
+    await this.#inheritFromTarget()
     const [found, remarked] = [new Findings<Blocker>(), new Findings<Remark>()]
     const rules = new RestoreRules(this.#options, {
       obstacle: (kind, path) => found.add(kind, path),
@@ -90,6 +92,20 @@ export class Restore {
       throw rejection(
         'the backup has a higher zxid than this ensemble, so fencing tokens would decrease: run `transfer` to raise the zxid, and import again. If there is only one voter and it has a store, restart that voter instead. If the error remains, check the clocks of both ensembles',
       )
+  }
+
+  /**
+   * Nodes that inherit their ACL get the one that their ancestors have now, so that a restore neither readmits a revoked
+   * user nor locks out a new one. An open ancestor may have been recreated by a recipe, and so passes on nothing.
+   */
+  async #inheritFromTarget(): Promise<void> {
+    const { from, to, fromPath, toPath } = this.#options
+    const ancestors: string[] = []
+    for (let at = fromPath; at !== '/'; at = parentOf(at)) ancestors.unshift(parentOf(at))
+    for (const path of ancestors.filter((ancestor) => toPath.startsWith(below(ancestor, '')))) {
+      const found = await to.getAcl(path).catch(ignoring('COORD_NO_NODE'))
+      if (found !== undefined && !isPermitted(found.acl, 'c', noIdentities)) from.passOn(path, found.acl)
+    }
   }
 
   async #isInUse(root: string, kind: RecipeKind): Promise<boolean> {

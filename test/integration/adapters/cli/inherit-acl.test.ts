@@ -84,6 +84,27 @@ describe('inherited ACLs in the CLI', () => {
     assert.match(error, /upgrade all members first/)
   })
 
+  it('import gives the nodes of a recipe the ACL that their parent has now, unless that is open', async () => {
+    await coord.create('/p', undefined, { acl: aclOf('owner', 'old') })
+    const payroll = coord.namespace('/p')
+    for (const name of ['a', 'b']) await payroll.keyValue(name).set('key', 1)
+    await coord.exportSnapshot(folder.at('backup'))
+    const restore = async (path: string): Promise<void> =>
+      assert.equal((await cli(`import ${folder.at('backup')} ${path} --verify`)).code, 0)
+    await coord.delete('/p/key-value/a', { recursive: true })
+    await coord.setAcl('/p', aclOf('owner', 'new'))
+    for (const name of ['a', 'b']) await restore(`/p/key-value/${name}`)
+    const keys = ['/p/key-value/a/key', '/p/key-value/b/key']
+    assert.deepEqual(await aclsAt(...keys), Array(2).fill(aclOf('owner', 'new')))
+    await coord.setAcl('/p', aclOf('owner'))
+    assert.deepEqual(await aclsAt(...keys), Array(2).fill(aclOf('owner')))
+
+    await coord.delete('/p', { recursive: true })
+    await coord.create('/p')
+    await restore('/p/key-value/a')
+    assert.deepEqual(await aclsAt('/p/key-value/a/key'), [aclOf('owner', 'old')])
+  })
+
   it('import keeps them, and their nodes follow only a parent that explains them', async () => {
     await coord.create('/p', undefined, { acl: aclOf('owner') })
     await coord.queue('/p/queue').put(1)
