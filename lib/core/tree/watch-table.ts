@@ -45,6 +45,8 @@ export interface FiredWatch {
   readonly event: WatchEvent
   /** The ACL of the event's node. The event is delivered only if the session may read the node. */
   readonly acl: Acl
+  /** Set if the node is protected, and the event has consumed a one-shot watch. */
+  readonly isOneShot?: true
 }
 
 /** The paths that a session watches, by kind of watch. Used to restore its watches after a reconnect. */
@@ -173,14 +175,18 @@ export class WatchTable {
   /** Fires the watches on a node. A deletion also fires the node's `children` watches. */
   #fireNode(event: WatchEvent, acl: Acl, fired: FiredWatch[]): void {
     const { type, path } = event
-    const notified = union([this.#data.take(path), this.#persistent.of(path), this.#recursiveOf(path)])
-    fire(fired, notified, event, acl)
-    if (type === 'deleted') fire(fired, this.#children.take(path), event, acl, notified)
+    const once = this.#data.take(path)
+    const notified = union([once, this.#persistent.of(path), this.#recursiveOf(path)])
+    fire(fired, notified, once, event, acl)
+    if (type !== 'deleted') return
+    const ofChildren = this.#children.take(path)
+    fire(fired, ofChildren, ofChildren, event, acl, notified)
   }
 
   #fireChildren(path: string, zxid: Zxid, acl: Acl, fired: FiredWatch[]): void {
-    const notified = union([this.#children.take(path), this.#persistent.of(path)])
-    if (notified.size > 0) fire(fired, notified, { type: 'children', path, zxid }, acl)
+    const once = this.#children.take(path)
+    const notified = union([once, this.#persistent.of(path)])
+    if (notified.size > 0) fire(fired, notified, once, { type: 'children', path, zxid }, acl)
   }
 
   /** The sessions with a recursive watch on `path` or one of its ancestors. */
@@ -239,12 +245,16 @@ function union(sets: readonly ReadonlySet<SessionId>[]): ReadonlySet<SessionId> 
 function fire(
   fired: FiredWatch[],
   sessions: ReadonlySet<SessionId>,
+  once: ReadonlySet<SessionId>,
   event: WatchEvent,
   acl: Acl,
   suppressed: ReadonlySet<SessionId> = noSessions,
 ): void {
   for (const session of sessions) {
-    if (!suppressed.has(session)) fired.push({ session, event, acl })
+    if (suppressed.has(session)) continue
+    fired.push(
+      acl !== undefined && once.has(session) ? { session, event, acl, isOneShot: true } : { session, event, acl },
+    )
   }
 }
 

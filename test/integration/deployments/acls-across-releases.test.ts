@@ -47,6 +47,24 @@ async function readableNodes(owner: Coord<unknown>, root: string): Promise<strin
   return readable
 }
 
+/** Asserts that all members have the same nodes, with the same ACLs. */
+async function assertEqualReplicas(coords: readonly Coord<unknown>[]): Promise<void> {
+  const aclsOf = async (coord: Coord<unknown>): Promise<string> => {
+    await coord.sync()
+    const [paths, acls] = [['/payroll'], [] as unknown[]]
+    for (const path of paths) {
+      acls.push(path, (await coord.getAcl(path)).acl)
+      for (const name of (await coord.getChildren(path)).children) paths.push(`${path}/${name}`)
+    }
+    return JSON.stringify(acls)
+  }
+  // The leader deletes empty containers meanwhile.
+  await until('the replicas are equal', async () => {
+    const trees = await Promise.all(coords.map(aclsOf)).catch(() => [])
+    return new Set(trees).size === 1
+  })
+}
+
 describe('protected recipes across releases', () => {
   const folder = folderFor('each')
 
@@ -77,6 +95,7 @@ describe('protected recipes across releases', () => {
         await first().create('/payroll', undefined, { acl: CREATOR_ALL_ACL })
         for (const at of ports.keys()) {
           for (const coord of coords) await work(coord)
+          await assertEqualReplicas(coords)
           await coords[at]?.close()
           coords[at] = await start({ joinEnsemble, FileStorage }, at)
         }
@@ -89,6 +108,7 @@ describe('protected recipes across releases', () => {
         assert.equal(code, 0, text)
         for (const coord of coords) await work(coord)
         assert.deepEqual(await readableNodes(first(), '/payroll'), [])
+        await assertEqualReplicas(coords)
 
         await using client = await old.connect((await serveClients(first(), { port: 0 })).address, settings)
         await client.addAuth('digest', 'payroll:a password')
@@ -98,6 +118,23 @@ describe('protected recipes across releases', () => {
         await Promise.all(coords.map((coord) => coord.close()))
       }
     })
+
+  it('count as ACLs of their own after a restore at level 11', async () => {
+    await using current = await joinEnsemble(settings)
+    await current.addAuth('digest', 'payroll:a password')
+    await current.create('/payroll', undefined, { acl: CREATOR_ALL_ACL })
+    await current.queue('/payroll/gate').put(1)
+    const first = await (await current.treeCache('/payroll/db')).publish({ password: 1 })
+    await current.exportSnapshot(folder.at('backup'))
+    await using held = await joinEnsemble({ ...settings, restoreFrom: folder.at('backup'), compatibleWith: '0.13.0' })
+    await held.addAuth('digest', 'payroll:a password')
+    const tree = await held.treeCache('/payroll/db')
+    await tree.publish({ password: undefined })
+    await tree.rollback(first)
+    await held.barrier('/payroll/gate').set()
+    assert.deepEqual((await held.getAcl('/payroll/gate')).acl, (await held.getAcl('/payroll')).acl)
+    assert.deepEqual(await readableNodes(held, '/payroll'), [])
+  })
 
   it('stay protected and usable if the last release restores a snapshot, for old and new clients', async () => {
     const old = await releasedWithClients(lastRelease)

@@ -486,6 +486,71 @@ describe('the copies of a configuration @slow', () => {
   })
 })
 
+describe('a running process that loses its access @slow', () => {
+  /** Runs `before` while the service has access, then revokes it, and runs the function that `before` has returned. */
+  function revoking(title: string, before: (owner: App, service: App, scene: Scene) => Promise<() => unknown>): void {
+    scenario(title, async (scene) => {
+      const { owner, service, sleep } = scene
+      await owner.setAcl('/payroll', [entry('owner'), entry('old')])
+      await service.addAuth('digest', 'old:pw')
+      await service.sync()
+      const after = await before(owner.namespace('/payroll'), service.namespace('/payroll'), scene)
+      await sleep(500)
+      await owner.setAcl('/payroll', [entry('owner')])
+      await after()
+    })
+  }
+
+  const acquisitions = {
+    lock: (app: App) => app.lock('/a'),
+    semaphore: (app: App) => app.semaphore('/a', 1).acquire(),
+  }
+  for (const [name, acquire] of Object.entries(acquisitions)) {
+    revoking(`does not block a ${name} for which it waits`, async (owner, service) => {
+      const held = await acquire(owner)
+      const waiting = codeOf(acquire(service).then((lock) => lock.release()))
+      return () => Promise.all([waiting, held.release().then(() => acquire(owner))])
+    })
+
+    revoking(`learns that an operator has freed its ${name}`, async (owner, service, { operator, sleep }) => {
+      const held = await acquire(service)
+      return async () => {
+        await sleep(100)
+        await operator.free('/payroll/a')
+        await acquire(owner)
+        await service.sync()
+        assert.equal(held.held, false)
+      }
+    })
+  }
+
+  revoking('still receives requests to release its lock', async (owner, service) => {
+    const held = await service.lock('/a')
+    held.onReleaseRequested(() => void held.release())
+    return () => owner.requestRelease('/a').then(() => owner.lock('/a'))
+  })
+
+  revoking('does not block a queue from which it waits to take', async (owner, service) => {
+    const waiting = codeOf(service.queue('/a').take())
+    return async () => {
+      await owner.queue('/a').put(1)
+      assert.deepEqual([(await owner.queue('/a').take()).value, await waiting], [1, 'COORD_NO_AUTH'])
+    }
+  })
+
+  revoking('gets no event from a persistent watch', async (owner, service) => {
+    const events: string[] = []
+    await owner.counter('/a').add()
+    await service.sync()
+    await service.addWatch('/', 'persistent-recursive', ({ path }) => void events.push(path))
+    return async () => {
+      for (const path of ['/a', '/b']) await owner.counter(path).add()
+      await service.sync()
+      assert.deepEqual(events, [])
+    }
+  })
+})
+
 describe('the audit log @slow', () => {
   scenario('can be read and changed only by operators', async ({ owner, guest, operator }) => {
     const events: string[] = []
