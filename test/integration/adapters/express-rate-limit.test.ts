@@ -21,6 +21,17 @@ describe('the express-rate-limit store', () => {
     assert.equal((await ensemble.until(a.get('10.0.0.1'))).totalHits, 0)
   })
 
+  it('gives each of several simultaneous requests its own count', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const store = coordStore(ensemble.coords[0], 'api')
+    store.init({ windowMs: 60_000 })
+    const burst = await ensemble.until(Promise.all(Array.from({ length: 8 }, () => store.increment('10.0.0.1'))))
+    assert.deepEqual(
+      burst.map(({ totalHits }) => totalHits),
+      [1, 2, 3, 4, 5, 6, 7, 8],
+    )
+  })
+
   it('starts a key’s window at the first request for that key', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const store = coordStore(ensemble.coords[0], 'api')

@@ -1,15 +1,17 @@
 /**
  * The client-side rate limiter, used on ZooKeeper servers.
  *
- * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (record.ts). If the sliding
- * window has room, a process takes permits by updating that node with compare-and-set. One write obtains permits for
- * all waiting callers in the process and, under load, prefetches permits for future callers. Prefetched permits count
- * against the limit until they leave the window, even if they are never used.
+ * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (record.ts). If the window has room, a
+ * process takes permits by updating that node with compare-and-set. One write obtains permits for all waiting callers
+ * in the process.
+ *
+ * Under load, a sliding window also prefetches permits for future callers. Prefetched permits count against the limit
+ * until they leave the window, even if they are never used. A fixed window prefetches nothing, because
+ * express-rate-limit reads its permits as the exact number of requests.
  */
 
 import type { RecipeContext } from '../../../api/recipe-context.ts'
 import { Limiter } from '../../../api/waiting/limiter.ts'
-import { minOf } from '../../../base/arrays.ts'
 import { backoffMs } from '../../../base/backoff.ts'
 import { CoordError, ignoring } from '../../../base/errors.ts'
 import { throwIfAborted } from '../../../system/aborts.ts'
@@ -30,8 +32,8 @@ import { isSwitching, untilSwitched } from '../switching.ts'
 import {
   countingAt,
   encodeRecord,
-  joined,
   type LastGrant,
+  resetMsAt,
   type Slice,
   type Usage,
   usageIn,
@@ -46,6 +48,8 @@ export interface RateLimitOptions {
   readonly limit: number
   /** The length of a period, in milliseconds. */
   readonly perMs: number
+  /** Whether the window is fixed instead of sliding. */
+  readonly isFixed?: boolean
 }
 
 export interface RateLimitStatus {
@@ -53,6 +57,8 @@ export interface RateLimitStatus {
   readonly remaining: number
   /** Milliseconds until a permit is available, or 0 if a permit is available now. */
   readonly retryAfterMs: number
+  /** Milliseconds until more permits become available, or 0 if no permits are in use. */
+  readonly resetMs: number
 }
 
 /**
@@ -69,7 +75,7 @@ const nothing: LastGrant = { validMs: 0, uses: 0 }
 
 type Change = Pick<Stat, 'mtime' | 'mzxid'>
 
-type Grant = { readonly isGranted: true } | { readonly isGranted: false; readonly retryAfterMs: number }
+type Answer = Omit<RateLimitAnswer, 'giveBack'>
 
 /** Estimates the leader's clock from the mtime of this client's last write. */
 class LeaderTime {
@@ -129,7 +135,13 @@ class Key {
   /** The number of pending `waitForUse` calls. The first call in the queue requests permits for all of them. */
   #queued = 0
   readonly #limiter = new Limiter(1)
-  #refilling: Promise<Grant> | undefined
+  /** The permits in the window, including the last batch, and when the first expire, on the local monotonic clock. */
+  #window = { uses: 0, resetAt: 0 }
+  /** The node as this client last wrote it. */
+  #written: Found | undefined
+  /** Whether the last read found the node as this client had written it, so that the next write can skip its read. */
+  #isOnlyWriter = false
+  #refilling: Promise<number | undefined> | undefined
   #refunded = 0
   #refunding: Promise<void> | undefined
   /**
@@ -148,13 +160,17 @@ class Key {
     return this.#requesting === 0 && this.#queued === 0 && this.#refunded === 0 && this.#until < now
   }
 
-  /** Takes a permit. Resolves with undefined on success, or with the milliseconds to wait before retrying. */
-  async use(options: RateLimitOptions, signal: AbortSignal | undefined): Promise<number | undefined> {
+  /** Takes a permit if one is available. */
+  async use(options: RateLimitOptions, signal: AbortSignal | undefined): Promise<Answer> {
     this.#requesting += 1
     try {
       for (;;) {
         throwIfAborted(signal)
-        if (this.#useLeft()) return undefined
+        if (this.#useLeft()) {
+          const remaining = Math.max(0, options.limit - this.#window.uses + this.#left)
+          const resetMs = Math.max(1, Math.ceil(this.#window.resetAt - this.#context.clock.now()))
+          return { isGranted: true, remaining, resetMs }
+        }
         if (isSwitching(this.#context)) {
           await untilSwitched(this.#context, signal)
           // The wait also ends if nothing advances a virtual clock. Waiting again would then loop forever.
@@ -164,8 +180,8 @@ class Key {
         this.#refilling ??= this.#refill(options).finally(() => {
           this.#refilling = undefined
         })
-        const grant = await untilAborted(this.#refilling, signal)
-        if (!grant.isGranted) return grant.retryAfterMs
+        const resetMs = await untilAborted(this.#refilling, signal)
+        if (resetMs !== undefined) return { isGranted: false, remaining: 0, resetMs }
       }
     } finally {
       this.#requesting -= 1
@@ -179,8 +195,8 @@ class Key {
       for (let failures = 0; ; ) {
         throwIfAborted(signal)
         try {
-          const waitMs = await this.use(options, signal)
-          if (waitMs === undefined) return
+          const { isGranted, resetMs: waitMs } = await this.use(options, signal)
+          if (isGranted) return
           failures = 0
           // Add jitter, because other processes would otherwise retry at the same moment.
           await sleep(this.#context.clock, waitMs + this.#context.random() * Math.min(options.perMs / 10, 100), signal)
@@ -218,13 +234,15 @@ class Key {
       const count = this.#refunded
       const found = await this.#read()
       const slices = found.usage.get(perMs)
-      if (slices === undefined || (await this.#write(without(slices, count), nothing, perMs, found)) !== undefined)
-        this.#refunded -= count
+      if (slices && (await this.#write(without(slices, count), nothing, perMs, found)) === undefined) continue
+      this.#refunded -= count
+      this.#window.uses = Math.max(this.#left, this.#window.uses - count)
     }
   }
 
   async #read(): Promise<Found> {
     const node = await retryAcrossSessions(this.#context, (session) => readNode(session, this.#path, {}))
+    this.#isOnlyWriter = node !== undefined && node.stat.mzxid === this.#written?.stat?.mzxid
     return { stat: node?.stat, usage: usageIn(node?.data, node?.stat.mtime ?? 0) }
   }
 
@@ -233,15 +251,16 @@ class Key {
    * method uses the local clock, and so compares the wall clocks of two machines. Clock skew can then distort the
    * reported status, but cannot violate the limit, because this method grants no permits.
    */
-  async status({ limit, perMs }: RateLimitOptions): Promise<RateLimitStatus> {
+  async status({ limit, perMs, isFixed }: RateLimitOptions): Promise<RateLimitStatus> {
     const found = await this.#read()
     const now = this.#context.clock.now()
     const mtime = found.stat?.mtime ?? 0
     const leaderNow = this.#time.now(now, found.stat, perMs) ?? Math.max(mtime, this.#context.clock.wallNow())
-    const counting = countingAt(found.usage.get(perMs) ?? [], leaderNow, perMs)
+    const counting = countingAt(found.usage.get(perMs) ?? [], leaderNow, perMs, isFixed)
     const own = now < this.#until ? this.#left : 0
     const remaining = Math.max(0, limit - usesOf(counting)) + own
-    return { remaining, retryAfterMs: remaining > 0 ? 0 : retryAfterMs(counting, leaderNow, perMs) }
+    const resetMs = resetMsAt(counting, leaderNow, perMs, isFixed)
+    return { remaining, retryAfterMs: remaining > 0 ? 0 : resetMs, resetMs }
   }
 
   #useLeft(): boolean {
@@ -251,54 +270,62 @@ class Key {
     return true
   }
 
-  async #refill({ limit, perMs }: RateLimitOptions): Promise<Grant> {
+  /** Obtains a batch of permits. If none is free, resolves with the milliseconds to wait. */
+  async #refill({ limit, perMs, isFixed = false }: RateLimitOptions): Promise<number | undefined> {
+    const { clock } = this.#context
     for (let conflicts = 0; ; conflicts += 1) {
-      if (conflicts > 1)
-        await sleep(this.#context.clock, this.#context.random() * backoffMs({ first: 1, max: 100 }, conflicts))
-      const began = this.#context.clock.now()
-      const found = await this.#read()
+      if (conflicts > 1) await sleep(clock, this.#context.random() * backoffMs({ first: 1, max: 100 }, conflicts))
+      const began = clock.now()
+      // The write fails if the assumed node is out of date. A denial writes nothing, so it needs a read.
+      const assumed = this.#isOnlyWriter ? this.#written : undefined
+      const found = assumed && usesOf(assumed.usage.get(perMs) ?? []) < limit ? assumed : await this.#read()
       const known = found.usage.get(perMs) ?? []
       const leaderNow = this.#time.now(began, found.stat, perMs)
       const now = leaderNow ?? found.stat?.mtime ?? 0
       const demand = Math.max(this.#requesting, this.#queued)
-      const write = async (slices: readonly Slice[], last: LastGrant): Promise<boolean> => {
-        const stat = await this.#write(slices, last, perMs, found)
-        if (stat !== undefined) this.#time.note(stat, this.#context.clock.now())
-        return stat !== undefined
-      }
-      if (leaderNow === undefined && usesOf(known) + demand > limit) {
+      const write = (slices: readonly Slice[], last = nothing): Promise<Stat | undefined> =>
+        this.#write(slices, last, perMs, found)
+      if (leaderNow === undefined && known.length > 0 && (isFixed || usesOf(known) + demand > limit)) {
         // The leader's time is needed to determine which recorded permits have expired. Write the node once to sample
         // that time from its mtime.
-        await write(known, nothing)
+        await write(known)
         continue
       }
-      const counting = leaderNow === undefined ? known : countingAt(known, now, perMs)
+      const counting = leaderNow === undefined ? known : countingAt(known, now, perMs, isFixed)
       const free = limit - usesOf(counting)
-      if (free < 1) {
-        const corrected = withoutFuture(counting, now)
-        if (corrected === undefined) return { isGranted: false, retryAfterMs: retryAfterMs(counting, now, perMs) }
-        await write(corrected, nothing)
+      const corrected = isFixed || free < 1 ? withoutFuture(counting, now) : undefined
+      if (corrected !== undefined) {
+        await write(corrected)
         continue
       }
-      const ahead = this.#left === 0 ? Math.min(this.#used, Math.floor(Math.max(0, free - demand) / 4)) : 0
+      if (free < 1) return resetMsAt(counting, now, perMs, isFixed)
+      const ahead = this.#left === 0 && !isFixed ? Math.min(this.#used, Math.floor(Math.max(0, free - demand) / 4)) : 0
       const uses = Math.min(free, demand + ahead)
       const validMs = Math.min(validMsMax, Math.max(this.#validMs, Math.min(1_000, Math.max(perMs / 10, 100))))
-      if (!(await write(counting, { validMs, uses }))) continue
-      const tookMs = this.#context.clock.now() - began
-      this.#validMs = tookMs * 4 > validMs ? tookMs * 4 : 0
+      const from = isFixed ? counting[0]?.from : undefined
+      const stat = await (from === undefined
+        ? write(counting, { validMs, uses })
+        : write([{ from, until: now + validMs, uses: usesOf(counting) + uses }]))
+      if (stat === undefined) continue
+      const ended = clock.now()
+      this.#validMs = (ended - began) * 4 > validMs ? (ended - began) * 4 : 0
       this.#left = uses
       this.#used = 0
-      this.#until = began + validMs
-      return { isGranted: true }
+      // In a fixed window, a late reply must not make its calls count twice.
+      this.#until = (isFixed ? ended : began) + validMs
+      const slices = [...counting, { from: stat.mtime, until: stat.mtime + validMs, uses }]
+      this.#window = { uses: usesOf(slices), resetAt: ended + resetMsAt(slices, stat.mtime, perMs, isFixed) }
+      return undefined
     }
   }
 
   /** Writes the key's node with compare-and-set. Resolves with undefined on conflict. */
-  #write(slices: readonly Slice[], last: LastGrant, perMs: number, { stat, usage }: Found): Promise<Stat | undefined> {
+  async #write(slices: readonly Slice[], last: LastGrant, perMs: number, found: Found): Promise<Stat | undefined> {
+    const { stat, usage } = found
     const path = this.#path
     const data = encodeRecord(slices, last, perMs, usage, stat?.mtime)
     const ttlMs = perMs + keptMsMore
-    return retryAcrossSessions(this.#context, async (session) => {
+    const written = await retryAcrossSessions(this.#context, async (session) => {
       if (stat === undefined) {
         const options = { mode: 'persistent-ttl', ttlMs } as const
         const created = createIn(this.#context, session, parentOf(path), nameOf(path), data, options)
@@ -310,15 +337,13 @@ class Key {
         ? replaceData(session, path, stat, data)
         : replaceNode(session, path, stat, data, ttlMs)
     })
+    this.#written = written && { stat: written, usage: usageIn(data, written.mtime) }
+    if (written !== undefined) this.#time.note(written, this.#context.clock.now())
+    return written
   }
 }
 
-function retryAfterMs(counting: readonly Slice[], now: number, perMs: number): number {
-  const ends = joined(counting, perMs).map(({ until }) => until + perMs - now)
-  return Math.max(1, Math.ceil(minOf(ends)))
-}
-
-/** A rate limit implemented on plain znodes: `limit` permits per key in any window of `perMs`, across all processes. */
+/** A rate limit implemented on plain znodes: `limit` permits per key and window of `perMs`, across all processes. */
 export class ZooKeeperRateLimit {
   readonly #context: RecipeContext
   readonly #parent: string
@@ -332,13 +357,11 @@ export class ZooKeeperRateLimit {
 
   /** Implements `RateLimit.use`. Only one permit per call is supported. */
   async use(key: string, uses: number, limit: number, signal: AbortSignal | undefined): Promise<RateLimitAnswer> {
-    if (uses > 1)
-      throw new CoordError(
-        'COORD_UNIMPLEMENTED',
-        'the uses option must be 1 on ZooKeeper servers, and on an ensemble whose members have not all been upgraded',
-      )
-    const isGranted = limit > 0 && (await this.tryTake(key, { signal }))
-    const { remaining, retryAfterMs: resetMs } = await this.status(key)
+    if (uses > 1) throw new CoordError('COORD_UNIMPLEMENTED', 'the uses option must be 1 on ZooKeeper servers')
+    const { isGranted, remaining, resetMs } =
+      limit > 0
+        ? await this.#keyOf(key).use(this.#options, signal)
+        : { ...(await this.status(key)), isGranted: false, remaining: 0 }
     let isBack = !isGranted
     const refund = async (): Promise<void> => {
       if (isBack) return
@@ -350,7 +373,7 @@ export class ZooKeeperRateLimit {
 
   /** Takes a permit if available, and resolves with whether it did. Rejects without a quorum. */
   async tryTake(key: string, options: HandleOptions = {}): Promise<boolean> {
-    return (await this.#keyOf(key).use(this.#options, options.signal)) === undefined
+    return (await this.#keyOf(key).use(this.#options, options.signal)).isGranted
   }
 
   /** Waits for a permit and takes it. Calls without a key share a default key. */
@@ -383,7 +406,7 @@ export class ZooKeeperRateLimit {
       known.sweptAt = now
       for (const [id, state] of known.keys) if (state.isIdle(now)) known.keys.delete(id)
     }
-    const id = `${this.#options.perMs} ${path}`
+    const id = `${this.#options.perMs} ${this.#options.isFixed === true} ${path}`
     const state = known.keys.get(id) ?? new Key(this.#context, path, known.time)
     known.keys.set(id, state)
     return state

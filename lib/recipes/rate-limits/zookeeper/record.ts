@@ -3,11 +3,13 @@
  * All times are on the leader's clock, which also sets the node's mtime.
  *
  * A process takes permits in batches called grants. The permits of the last grant are valid for `validMs` after the
- * node's mtime. Older grants are merged into time slices to keep the node small.
+ * node's mtime. Older grants are merged into time slices to keep the node small. A fixed window is a single
+ * slice, which starts with its first permit.
  *
  * Each period counts its own permits. The top level has those of the last writer's period, and `others` has the rest.
  */
 import { isObject } from '../../../api/options/checks.ts'
+import { minOf } from '../../../base/arrays.ts'
 import { fromJson, toJson } from '../../common/json.ts'
 
 /** The number of permits used during a time range. */
@@ -90,10 +92,12 @@ export function encodeRecord(
 
 /** Merges adjacent slices, preserving the total number of permits. */
 export function joined(slices: readonly Slice[], perMs: number): Slice[] {
+  // A grant lasts at least 100 ms, so the permits of a shorter period need more time to expire.
+  const sliceMs = Math.max(perMs, 100) / slicesPerPeriod
   const few: Slice[] = []
   for (const slice of slices) {
     const before = few.at(-1)
-    if (before === undefined || slice.until - before.from > perMs / slicesPerPeriod) few.push(slice)
+    if (before === undefined || slice.from - before.from > sliceMs) few.push(slice)
     else
       few[few.length - 1] = {
         from: before.from,
@@ -107,11 +111,20 @@ export function joined(slices: readonly Slice[], perMs: number): Slice[] {
 export const usesOf = (slices: readonly Slice[]): number => slices.reduce((sum, { uses }) => sum + uses, 0)
 
 /**
- * Returns the time slices that are still inside the sliding window at `now`. A slice expires `perMs` milliseconds after
- * `until`, the latest time at which its permits could have been used.
+ * Returns the time slices that are still inside the window at `now`. In a sliding window, a slice expires `perMs`
+ * milliseconds after `until`, the latest time at which its permits could have been used. In a fixed window, all slices
+ * expire together.
  */
-export function countingAt(slices: readonly Slice[], now: number, perMs: number): Slice[] {
+export function countingAt(slices: readonly Slice[], now: number, perMs: number, isFixed = false): readonly Slice[] {
+  if (isFixed) return (slices[0]?.from ?? 0) + perMs > now ? slices : []
   return slices.filter(({ until }) => until + perMs > now)
+}
+
+/** Returns the milliseconds until the next permits of the counting `slices` expire, or 0 if there are none. */
+export function resetMsAt(slices: readonly Slice[], now: number, perMs: number, isFixed = false): number {
+  if (slices.length === 0) return 0
+  const start = minOf(joined(slices, perMs).map(({ from, until }) => (isFixed ? from : until)))
+  return Math.max(1, Math.ceil(start + perMs - now))
 }
 
 /**

@@ -28,6 +28,16 @@ describe('a rate limit', () => {
     assert.equal(await ensemble.until(limit.tryTake('ann@example.org')), true)
   })
 
+  it('reports to each call of a burst what remained after its own permits', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const limit = ensemble.coords[0].rateLimit('login', { ...login, limit: 7 })
+    const answers = await ensemble.until(Promise.all([1, 2, 3, 4].map(() => limit.use('ann', { uses: 2 }))))
+    assert.deepEqual(
+      answers.map(({ isGranted, remaining }) => `${isGranted} ${remaining}`),
+      ['true 5', 'true 3', 'true 1', 'false 1'],
+    )
+  })
+
   it('rejects an oversized key without failing concurrent calls whose keys are long but valid', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const limit = ensemble.coords[0].rateLimit('login', login)
