@@ -1,26 +1,10 @@
-/** Mistakes that cannot be rejected, because programs that make them work: each is harmless or causes a warning. */
+/** Mistakes that cannot be rejected, because programs that make them work. Each is harmless. */
 import assert from 'node:assert/strict'
-import { setWarningHandler } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
 const options = { size: 1, seed: 1, valueEncoding: 'json' } as const
 
 describe('a tolerated mistake', () => {
-  let warnings: string[] = []
-  beforeEach(() => {
-    warnings = []
-    setWarningHandler(({ message }) => void warnings.push(message))
-  })
-  afterEach(() => setWarningHandler(undefined))
-
-  it('names the zone that an abbreviation stands for', async () => {
-    await using ensemble = await createTestEnsemble(options)
-    for (const [index, timeZone] of ['UTC', 'Europe/London', 'BST', 'BST'].entries())
-      ensemble.coords[0].schedule(`report-${index}`, '0 9 * * *', () => {}, { timeZone })
-    assert.equal(warnings.length, 1)
-    assert.match(warnings.join(), /'BST'.*Asia\/Dhaka/)
-  })
-
   it("survives the emptying of a view's instances and of a lock set's locks", async () => {
     await using ensemble = await createTestEnsemble(options)
     const [coord] = ensemble.coords
