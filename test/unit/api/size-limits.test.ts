@@ -73,6 +73,18 @@ describe('size limit checking', () => {
     assert.throws(() => coord.namespace(`/${'x'.repeat(0x4000)}\0`), tooLarge)
   })
 
+  it('counts the number of a sequential node towards the length of its path', async () => {
+    await using coord = await joinEnsemble()
+    await coord.create('/app')
+    const [app, mode] = [coord.namespace('/app'), 'persistent-sequential'] as const
+    const longest = '/'.padEnd(0x4000 - '/app'.length - 10, 'x')
+    await app.delete(await app.create(longest, undefined, { mode }))
+    const tooLarge = { code: 'COORD_TOO_LARGE' }
+    await assert.rejects(app.create(`${longest}x`, undefined, { mode }), tooLarge)
+    await assert.rejects(app.multi([{ type: 'create', path: `${longest}x`, mode }]), tooLarge)
+    assert.deepEqual((await app.getChildren('/')).children, [])
+  })
+
   it('truncates a huge value in an error message without serializing all of it', () => {
     let shown = 0
     const item = { toJSON: () => (shown += 1) }

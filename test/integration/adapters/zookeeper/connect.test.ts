@@ -1,8 +1,11 @@
 /** Tests `connectZooKeeper` against the gateway. test/interop/zookeeper tests it against Apache ZooKeeper. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { coordStore } from '../../../../adapters/express-rate-limit/index.ts'
+import { performWrite } from '../../../../adapters/zookeeper/ensemble-operations.ts'
 import { connectZooKeeper, serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
 import { zooKeeperConnector } from '../../../../adapters/zookeeper/server-channel.ts'
+import type { SendRequest } from '../../../../adapters/zookeeper/wire-connection.ts'
 import { Session } from '../../../../lib/api/session.ts'
 import { codecOf } from '../../../../lib/api/values/values.ts'
 import { joinEnsemble } from '../../../../lib/index.ts'
@@ -11,7 +14,8 @@ import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
 import { freePorts } from '../../../support/free-ports.ts'
 import { ManualClock } from '../../../unit/runtime/manual-clock.ts'
 import { until } from '../../sockets/fixture.ts'
-import { served } from './served.ts'
+import { runCli } from '../run-cli.ts'
+import { openWire, served } from './served.ts'
 
 /** A clock that simulates a stall: time advances, but no timers fire. */
 class SleepyClock extends SystemClock {
@@ -37,6 +41,46 @@ async function fireNext(clock: ManualClock, through = Number.MAX_VALUE): Promise
 const entropy = new SystemEntropy()
 
 describe('connectZooKeeper against the gateway', () => {
+  it('rejects a chroot that is repeated on each host or ends with a space, as the CLI does', async () => {
+    await using gateway = await served()
+    const host = `127.0.0.1:${gateway.port}`
+    const message = /write it once, after the last host/
+    for (const servers of [...[',', ', ', ';', ' '].map((mark) => `${host}/app${mark}${host}/app`), `${host}/app `]) {
+      await assert.rejects(connectZooKeeper(servers), { name: 'TypeError', message })
+      const { code, error } = await runCli(['export', `zk://${servers}`], { COORD_PEERS: `ws://${host}` })
+      assert.equal(code, 64)
+      assert.match(error, message)
+    }
+    await gateway.coord.create('/my app/db:5432/a', undefined, { parents: true })
+    await using client = await connectZooKeeper(`${host}, ${host}/my app/db:5432`)
+    assert.deepEqual((await client.getChildren('/')).children, ['a'])
+  })
+
+  it('counts the requests of a fixed window exactly, and starts the next from zero', async () => {
+    await using gateway = await served()
+    await using client = await connectZooKeeper(`127.0.0.1:${gateway.port}`)
+    const [hourly, brief] = [coordStore(client, 'hourly'), coordStore(client, 'brief')]
+    hourly.init({ windowMs: 3_600_000 })
+    const burst = await Promise.all(Array.from({ length: 8 }, () => hourly.increment('ann')))
+    assert.deepEqual(
+      burst.map(({ totalHits }) => totalHits).sort((a, b) => a - b),
+      [1, 2, 3, 4, 5, 6, 7, 8],
+    )
+    brief.init({ windowMs: 300 })
+    await brief.increment('ann')
+    await until('a window starts', async () => (await brief.increment('ann')).totalHits === 1)
+  })
+
+  it('cannot create a sequential node whose number would exceed the limit of a path', async () => {
+    await using gateway = await served()
+    const wire = await openWire(gateway.port)
+    const create = { type: 'create', path: '/'.padEnd(0x4000 - 9, 'x'), data: undefined } as const
+    const send: SendRequest = (name, request) => new Promise((resolve) => wire.send(name, request, resolve))
+    const { type } = await performWrite(send, { ...create, mode: 'persistent-sequential' })
+    wire.close('done')
+    assert.deepEqual([type, (await gateway.coord.getChildren('/')).children], ['error', ['zookeeper']])
+  })
+
   it('reports a failed recursive delete as not applied only if it has deleted nothing', async () => {
     await using coord = await joinEnsemble()
     const gateway = await serveZooKeeper(coord, { port: 0 })

@@ -1,22 +1,8 @@
 /** Counts the sequential round trips of calls that take several requests in ZooKeeper's protocol. */
 import assert from 'node:assert/strict'
 import { performWrite } from '../../../../adapters/zookeeper/ensemble-operations.ts'
-import { type SendRequest, WireConnection } from '../../../../adapters/zookeeper/wire-connection.ts'
-import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
-import { served } from './served.ts'
-
-function openWire(port: number): Promise<WireConnection> {
-  const session = { timeoutMs: 40_000, sessionId: 0n, password: new Uint8Array(16) }
-  const opening = { protocolVersion: 0, lastZxidSeen: 0n, readOnly: false, ...session }
-  const options = { address: { host: '127.0.0.1', port }, opening, frameBytesMax: 2 ** 20, clock: new SystemClock() }
-  return new Promise((resolve, reject) => {
-    const wire: WireConnection = new WireConnection(options, {
-      opened: () => resolve(wire),
-      event: () => {},
-      ended: reject,
-    })
-  })
-}
+import type { SendRequest } from '../../../../adapters/zookeeper/wire-connection.ts'
+import { openWire, served } from './served.ts'
 
 describe('a recursive delete over ZooKeeper’s protocol', () => {
   for (const [shape, suffix] of Object.entries({ nodes: '', folders: '/leaf' }))
