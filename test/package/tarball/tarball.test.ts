@@ -112,6 +112,18 @@ function showUncaughtError(): void {
   assert.ok(stderr.length < 4000, `${stderr.length} characters on the terminal`)
 }
 
+function storeDateBesideExtensions(): void {
+  const program = `
+    for (const entry of ['cbor-x', 'cbor-x/index-no-eval'])
+      (await import(entry)).addExtension({ Class: Date, tag: 40_100, encode: (_, encode) => encode(0), decode: String })
+    const coord = await (await import('embedded-coord')).joinEnsemble({ valueEncoding: 'cbor' })
+    await coord.create('/at', new Date(5))
+    console.log(String((await coord.getData('/at')).data.getTime()))
+    await coord.close()`
+  const options = { cwd: folder, encoding: 'utf8', timeout: 30_000 } as const
+  assert.equal(execFileSync(process.execPath, ['--input-type=module', '--eval', program], options), '5\n')
+}
+
 /** Bundles a program into a single file and runs it in a folder without node_modules. */
 async function runBundled(program: string, format: 'esm' | 'cjs', beside?: string): Promise<void> {
   const entry = join(folder, program)
@@ -148,6 +160,7 @@ describe('the packed package', () => {
   it('keeps the doc comment of every exported value in the CommonJS type declarations', checkComments)
   it('loads every entry point in each module system', loadEntries)
   it('installs the CLI', runCommand)
+  it('ignores the extensions that an application adds to any entry point of cbor-x', storeDateBesideExtensions)
   it('prints an uncaught CoordError in under 4,000 characters, with recognizable file names', showUncaughtError)
 
   const programs = [

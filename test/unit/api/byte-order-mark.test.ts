@@ -26,8 +26,8 @@ describe('byte order mark (U+FEFF) handling', () => {
   it('skips a BOM at the start of a JSON document that another tool wrote', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
     await coord.create('/config', '\uFEFF{"a":1}')
-    const { data } = await coord.namespace('/', { valueEncoding: 'json' }).getData('/config')
-    assert.deepEqual(data, { a: 1 })
+    for (const valueEncoding of ['json', 'cbor'] as const)
+      assert.deepEqual((await coord.namespace('/', { valueEncoding }).getData('/config')).data, { a: 1 })
   })
 
   it('reopens the store of a member whose name starts with a BOM', async () => {

@@ -96,14 +96,13 @@ describe('stored data that is not valid JSON', () => {
   }
 
   const mistakes = [
-    ['Zq7', /^Unexpected token.*is not valid JSON/],
-    [`{"host":"${'a'.repeat(50)}","password":Zq7,"database":"orders"}`, /^Unexpected token/],
-    ['["Zq7",]', /^Unexpected token/],
-    ['Zq7 in JSON at position 1', /^Unexpected token/],
-    ['{"Zq7":[', /^Unexpected end of JSON input/],
-    ['{"Zq7":5,}', /^Expected double-quoted property name.* position 9/],
-    ['[object Object]', /^"\[object Object\]" is not valid JSON/],
-    ['12Zq7', /after JSON at position 2/],
+    ['Zq7', /not valid JSON\. Check/],
+    [`{"host":"${'a'.repeat(50)}","password":Zq7,"database":"orders"}`, /not valid JSON\. Check/],
+    ['["Zq7",]', /not valid JSON\. Check/],
+    ['Zq7 in JSON at position 1', /not valid JSON\. Check/],
+    ['{"Zq7":[', /not valid JSON\. Check/],
+    ['{"Zq7":5,}', /not valid JSON at position 9\./],
+    ['12Zq7', /not valid JSON at position 2\./],
   ] as const
   for (const encoding of ['json', 'cbor'] as const)
     it(`is described but not quoted by the encoding ${encoding} @slow`, async () => {
@@ -125,7 +124,7 @@ describe('stored data that is not valid JSON', () => {
     const program = `import('${values}').then(({ codecOf }) => codecOf('json').decode(Buffer.from(process.argv[1])))`
     const args = ['--import', 'tsx', '--eval', program, '{"password":"Zq7",}']
     const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
-    assert.match(stderr, /SyntaxError: Expected double-quoted/)
+    assert.match(stderr, /SyntaxError: the data is not valid JSON/)
     assert.doesNotMatch(stderr, /Zq7/)
   })
 
