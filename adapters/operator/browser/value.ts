@@ -128,13 +128,15 @@ function Editor({ path, bytes, version, notation, onChange, onClose }: EditorPro
     setBusy(false)
   }
   const shown = notation === 'hex' ? '…' : text.length > 400 ? `${text.slice(0, 400)}…` : text
+  // Like the editor, the command may then replace JSON with other data.
+  const raw = notation === 'json' ? [] : ['--raw']
   return html`<${Dialog} onClose=${onClose}>
     <form onSubmit=${save}>
       <h2 id="dialog-title">${path}</h2>
       <textarea autofocus aria-label=${`Value as ${names[notation]}`} spellcheck=${false} value=${text}
         onInput=${(event: InputEvent) => setText((event.target as HTMLTextAreaElement).value)}></textarea>
       <p class="soft">Written only if version ${read} is still the latest.</p>
-      <${Command} line=${commandLine(['set', path, shown, '--version', `${read}`])} />
+      <${Command} line=${commandLine(['set', path, shown, '--version', `${read}`, ...raw])} />
       <div role="status">${error !== undefined && html`<p class="bad">${error}</p>`}</div>
       <div class="buttons">
         <button type="button" onClick=${onClose}>Cancel</button>

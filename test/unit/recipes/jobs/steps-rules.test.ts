@@ -1,7 +1,7 @@
 /** The rules of the step runner (lib/recipes/jobs/steps/step-runner.ts), through the public API. */
 import assert from 'node:assert/strict'
 import { historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
-import { encodedLike } from '../../../../lib/operator/job-value.ts'
+import { eventValue } from '../../../../lib/operator/job-value.ts'
 import type { JobRun, JobWorkOptions } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { warningsDuring } from '../../../support/uncaught.ts'
@@ -308,9 +308,22 @@ describe('an event', () => {
 
   it("from an operator must be JSON if the job's value or its worker is", () => {
     const number = new TextEncoder().encode('42')
-    assert.throws(() => encodedLike(number, 'yes'), /must be JSON/)
-    assert.throws(() => encodedLike(undefined, 'yes', 'json'), /must be JSON/)
-    assert.equal(new TextDecoder().decode(encodedLike(number, 'yes', 'utf8')), 'yes')
+    assert.throws(() => eventValue('yes', undefined, number), /must be JSON/)
+    assert.throws(() => eventValue('yes', undefined, Uint8Array.of(0xa0)), /must be JSON/)
+    assert.throws(() => eventValue('yes', 'json', undefined), /must be JSON/)
+    assert.equal(new TextDecoder().decode(eventValue('yes', 'utf8', number)), 'yes')
+  })
+
+  it('from an operator must have no number that the job would round', () => {
+    const sent = (text: string, encoding: string): string =>
+      new TextDecoder().decode(eventValue(text, encoding, undefined))
+    for (const encoding of ['json', 'cbor']) {
+      for (const text of ['{"payment":1234567890123456789}', '[-9007199254740993]', '9007199254740993.0', '1e400'])
+        assert.throws(() => sent(text, encoding), /put it in double quotes/)
+      for (const text of ['{"a\\"":"1234567890123456789"}', '[9007199254740991,0.12345678901234568,1e21]'])
+        assert.equal(sent(text, encoding), text)
+    }
+    assert.equal(sent('1234567890123456789', 'utf8'), '1234567890123456789')
   })
 })
 
