@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../lib/base/errors.ts'
+import { textOfFile } from '../../lib/base/text-file.ts'
 
 export const podAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount'
 
@@ -12,7 +13,7 @@ export const podAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccoun
 export function readAccountFile(directory: string, file: 'token' | 'ca.crt' | 'namespace'): string {
   const path = join(directory, file)
   try {
-    const text = readFileSync(path, 'utf8').trim()
+    const text = textOfFile(readFileSync(path)).trim()
     if (text === '') throw new Error('the file is empty')
     return text
   } catch (cause) {

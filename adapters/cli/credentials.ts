@@ -16,7 +16,12 @@ export function credentialIn(environment: NodeJS.ProcessEnv, name: string): stri
   const file = environment[`${name}_FILE`]
   if (file === undefined || file === '') return undefined
   try {
-    return secretIn(textOfFile(readFileSync(file)))
+    const text = secretIn(textOfFile(readFileSync(file)))
+    if (text === '') throw new Error('the file is empty')
+    // Such a space may be a slip of an editor or a part of the secret, so it is neither trimmed nor kept.
+    if (/^[^\S\r\n]|[^\S\r\n]$/m.test(text))
+      throw new Error(`a line begins or ends with a space: remove it, or set ${name} if it belongs to the secret`)
+    return text
   } catch (error) {
     throw new UsageError(`${name}_FILE cannot be read: ${(error as Error).message}`)
   }

@@ -13,7 +13,6 @@ import {
   handshakeBytesMax,
   type Introduction,
   proofBytes,
-  secretsMax,
 } from '../../wire/handshake.ts'
 
 /** Wraps a secret so that it never appears in logs, errors or `util.inspect` output. */
@@ -56,7 +55,8 @@ export class Secrets {
 
   constructor(values: string | readonly string[] | undefined) {
     const given = typeof values === 'string' ? [values] : (values ?? [''])
-    this.#all = spellingsOf(given).map((value) => new Secret(value))
+    // A secret may be the contents of a file, which often end with a newline.
+    this.#all = given.map((value) => new Secret(secretIn(value) || value))
   }
 
   /**
@@ -79,15 +79,6 @@ export class Secrets {
   toJSON(): string {
     return '[secrets]'
   }
-}
-
-/**
- * Returns each secret both as given and with its trailing newline removed. The result is limited to `secretsMax`
- * entries, the most that the handshake can carry. The untrimmed form is kept for compatibility with peers that never
- * try the trimmed form: CLI releases before 0.2.0, and 0.2.0 members whose list of secrets is already full.
- */
-function spellingsOf(given: readonly string[]): readonly string[] {
-  return [...new Set([...given, ...given.map((text) => secretIn(text) || text)])].slice(0, secretsMax)
 }
 
 /**

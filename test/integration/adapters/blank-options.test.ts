@@ -38,7 +38,7 @@ describe('a blank option', () => {
       () => connectZooKeeper('127.0.0.1', { tls, signal: AbortSignal.abort() }),
       async () => webSocketTransport({ listen: { server: createServer() }, tls: { key: '', cert: '', ca: '' } }),
     ])
-      await assert.rejects(start(), /TypeError: .*tls\.ca is not a PEM certificate: it is empty/)
+      await assert.rejects(start(), /TypeError: .*tls\.ca must contain certificates as PEM text/)
   })
 
   it('secret is rejected, also if it is whitespace or comes from a template literal', async () => {

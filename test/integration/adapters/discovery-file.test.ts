@@ -30,21 +30,18 @@ describe('file discovery', () => {
     assert.deepEqual(await fileDiscovery(file).find(signal), [])
   })
 
-  it('accepts byte order marks and CR or CRLF line endings, but rejects UTF-16 without a byte order mark', async () => {
+  it('accepts UTF-8 with byte order marks and CR or CRLF line endings, and rejects other encodings', async () => {
     const text = 'ws://a:7400\r\nws://b:7400 # größer\r\n'
-    const little = Buffer.from(`\ufeff${text}`, 'utf16le')
-    const files = [
-      Buffer.from(`\ufeff${text}`),
-      little,
-      Buffer.from(little).swap16(),
-      Buffer.from(text.replaceAll('\n', '')),
-    ]
-    for (const bytes of files) {
-      await writeFile(file, bytes)
+    for (const saved of [`\ufeff${text}`, text.replaceAll('\n', ''), text.replace(/^ws/gm, '\ufeffws')]) {
+      await writeFile(file, saved)
       assert.deepEqual(await fileDiscovery(file).find(signal), ['ws://a:7400', 'ws://b:7400'])
     }
-    await writeFile(file, Buffer.from(text, 'utf16le'))
-    await assert.rejects(fileDiscovery(file).find(signal), /not UTF-8 text: save it as UTF-8/)
+    const marked = Buffer.from(`\ufeff${text}`, 'utf16le')
+    const unmarked = Buffer.from('ws://a:7400', 'utf16le')
+    for (const bytes of [marked, Buffer.from(marked).swap16(), unmarked, Buffer.from(text, 'latin1')]) {
+      await writeFile(file, bytes)
+      await assert.rejects(fileDiscovery(file).find(signal), /not UTF-8 text: save it as UTF-8/)
+    }
   })
 
   it('reads the new addresses after the file is replaced by a rename or a Kubernetes-style symlink swap', async () => {

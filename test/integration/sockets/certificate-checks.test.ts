@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { inspect } from 'node:util'
+import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { metrics } from '../../../adapters/metrics/definitions.ts'
 import { CertificateChain } from '../../../adapters/transport-websocket/certificate-validity.ts'
@@ -19,23 +21,24 @@ const day = 86_400_000
 
 describe('TLS option parsing', () => {
   const folder = folderFor('all')
-  const mistakes = (pem: string): readonly (readonly [string | Buffer, RegExp])[] => [
-    ['/etc/tls/file.pem', /looks like a path/],
-    [pem.replaceAll('\n', '\\n'), /line breaks are escaped/],
-    [pem.replaceAll('\n', ' '), /lines of their own/],
-    [Buffer.from(`\uFEFF${pem}`, 'utf16le'), /UTF-16/],
-    [Buffer.from(pem).toString('base64'), /base64/],
-    [new X509Certificate(memberTls.ca).raw, /DER/],
+  const mistakes = (pem: string): readonly (string | Buffer)[] => [
+    '/etc/tls/file.pem',
+    pem.replaceAll('\n', '\\n'),
+    pem.replaceAll('\n', ' '),
+    Buffer.from(`\uFEFF${pem}`, 'utf16le'),
+    Buffer.from(pem).toString('base64'),
+    new X509Certificate(memberTls.ca).raw,
   ]
 
   for (const part of ['ca', 'cert', 'key'] as const)
-    it(`reports the option name and the cause if tls.${part} cannot be parsed`, async () => {
-      for (const [value, cause] of mistakes(String(memberTls[part])))
+    it(`reports the option name and the cause, but not the text, if tls.${part} cannot be parsed`, async () => {
+      const pem = String(memberTls[part])
+      for (const value of mistakes(pem))
         await assert.rejects(
           joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: { ...memberTls, [part]: value } }),
           (error: Error) => {
-            assert.match(error.message, new RegExp(`^tls\\.${part} `))
-            assert.match(error.message, cause)
+            assert.match(error.message, new RegExp(`^tls\\.${part} must contain .+ in UTF-8, but Node.js reports: .`))
+            assert.ok(!inspect(error).includes(pem.split('\n')[1] as string))
             return error instanceof TypeError
           },
         )
@@ -44,9 +47,17 @@ describe('TLS option parsing', () => {
   it('detects a malformed certificate anywhere in a bundle, in every API that takes a tls option', async () => {
     const ca = String(memberTls.ca).trim()
     await using coord = await joinEnsemble()
-    for (const bundle of [ca + ca, `${ca}\n${ca.slice(0, 200)}`]) {
+    // Node.js would silently ignore a part of each.
+    const seconds = [
+      ca.slice(0, 200),
+      `${ca.slice(0, 200)}\n${ca}`,
+      `${ca.replace(/^/gm, '  ')}\n${ca}`,
+      `#\n\uFEFF${ca}`,
+    ]
+    const withUtf16 = Buffer.concat([Buffer.from(`${ca}\n`), Buffer.from(`\uFEFF${ca}`, 'utf16le')])
+    for (const bundle of [ca + ca, withUtf16, ...seconds.map((second) => `${ca}\n${second}`)]) {
       const tls = { ...memberTls, ca: bundle }
-      const error = /tls\.ca is not a PEM certificate: (two files|it is truncated)/
+      const error = /tls\.ca must contain certificates as PEM text/
       await assert.rejects(joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls: () => tls }), error)
       await assert.rejects(serveClients(coord, { port: 0, tls }), error)
       await assert.rejects(serveZooKeeper(coord, { port: 0, tls }), error)
@@ -59,10 +70,7 @@ describe('TLS option parsing', () => {
     const files = ['--ca', folder.at('key'), '--cert', folder.at('cert'), '--key', folder.at('key')]
     const { code, error } = await runCli(['status', ...files], { COORD_PEERS: 'wss://127.0.0.1:1' })
     assert.equal(code, 64)
-    assert.ok(
-      error.includes(`--ca ${folder.at('key')} is not a PEM certificate: it holds a block of type EC PRIVATE KEY`),
-      error,
-    )
+    assert.ok(error.includes(`--ca ${folder.at('key')} must contain certificates as PEM text`), error)
   })
 
   it('accepts PEM files with a byte order mark, CRLF line endings or comments', async () => {
@@ -71,6 +79,22 @@ describe('TLS option parsing', () => {
     const tls = { key: saved(memberTls.key), cert: saved(memberTls.cert), ca: saved(memberTls.ca) }
     await using coord = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', tls })
     assert.equal(coord.state, 'connected')
+  })
+
+  it('accepts the bundles that Node.js trusts', async () => {
+    const [former, ca] = [renewedTls.ca, memberTls.ca].map((pem) => `${String(pem).trim()}\n`) as [string, string]
+    await using coord = await joinEnsemble()
+    const { key, cert } = memberTls
+    await using server = await serveClients(coord, { port: 0, tls: { key, cert } })
+    for (const bundle of [
+      Buffer.from(`\uFEFF${former}\uFEFF${ca}`),
+      former.replace(/^(?=.)/gm, '# ') + ca,
+      `# Add a CA from its -----BEGIN CERTIFICATE----- line on.\n${former}${ca}`,
+      Buffer.from(`# größer\n${former}${String(key)}\n${ca}${String(key)}`, 'latin1'),
+    ]) {
+      await using client = await connect(server.address, { tls: { ca: bundle } })
+      assert.equal(client.state, 'connected')
+    }
   })
 })
 

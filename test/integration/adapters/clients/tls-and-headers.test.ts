@@ -125,7 +125,7 @@ describe('the tls and headers options of connect', () => {
       [{ tls: { rejectUnauthorized: false } }, /unknown option 'tls\.rejectUnauthorized'/],
       [{ tls: { ca: '' } }, /^tls\.ca must be a non-empty/],
       [{ tls: { ca: null } }, /^tls\.ca must be a non-empty/],
-      [{ tls: { ca: 'ca.crt' } }, /looks like a path/],
+      [{ tls: { ca: 'ca.crt' } }, /^tls\.ca must contain certificates as PEM text/],
       [{ tls: { cert: memberTls.cert } }, /both tls\.cert and tls\.key/],
       [{ headers: 'authorization: s3cr3t' }, /^headers must be a plain object/],
       [{ headers: [['authorization', 's3cr3t']] }, /^headers must be a plain object/],

@@ -44,11 +44,11 @@ describe('shared-secret handshake', () => {
   it('ignores a trailing newline in a secret', () => {
     for (const text of ['x\n', 'x\r\n', '\uFEFFx\n\n']) {
       assert.ok(meet('x', text) && meet(text, 'x') && meet(text, 'x\n'), JSON.stringify(text))
-      // The CLI of releases before 0.2.0 proves the untrimmed secret.
-      const proof = new Secret(text).prove('acceptor', dialer, acceptor)
-      assert.ok(new Secrets(text).common(proof, 'acceptor', dialer, acceptor), JSON.stringify(text))
+      // Release 0.13.0 proves both the untrimmed and the trimmed secret.
+      const proofs = [text, 'x'].map((spelling) => new Secret(spelling).prove('acceptor', dialer, acceptor))
+      assert.ok(new Secrets(text).common(Buffer.concat(proofs), 'acceptor', dialer, acceptor), JSON.stringify(text))
     }
-    assert.ok(meet(['a\n', 'b\n', 'c\n', 'd\n'], 'd\n'))
+    assert.ok(meet(['a\n', 'b\n', 'c\n', 'd\n'], 'd'))
     assert.ok(!meet('x', ' x') && !meet('\n', undefined))
   })
 
