@@ -173,18 +173,22 @@ function checkShape(message: Message): void {
 export const recipientOf = (bytes: Buffer): string | undefined =>
   /^\[\{"type":"(?:response|ack)","to":"(\w+)"/.exec(bytes.toString('latin1', lengthBytes, 64))?.[1]
 
+/** Copies bytes that will be stored. A short `Buffer` is a part of Node's pool, and keeps all 8 KiB of it alive. */
+export const unpooled = (bytes: Uint8Array): Buffer => Buffer.from(new Uint8Array(bytes).buffer)
+
 /** Decodes a message. Binary values become `Buffer`s. Throws if the bytes are not a message. */
 export function decodeMessage(bytes: Buffer): Message {
   let position = lengthBytes + bytes.readUInt32BE()
   const json = bytes.toString('utf8', lengthBytes, position)
   const [message, attachments] = parseStoredJson(json) as [Message, Attachment[]]
+  const copy = (part: Buffer): Buffer => (message.type === 'session' ? unpooled(part) : Buffer.from(part))
   for (const [path, kind, value] of attachments) {
     let parent = message as unknown as Record<string | number, unknown>
     for (const [depth, key] of path.entries()) {
       if (!Object.hasOwn(parent, key))
         throw new TypeError('a binary or date attachment refers to a property that does not exist in the message')
       if (depth < path.length - 1) parent = parent[key] as typeof parent
-      else parent[key] = kind === 'date' ? new Date(value) : Buffer.from(bytes.subarray(position, position + value))
+      else parent[key] = kind === 'date' ? new Date(value) : copy(bytes.subarray(position, position + value))
     }
     if (kind === 'binary') position += value
   }

@@ -1,11 +1,12 @@
 /** Tests the limits of `serveClients` (docs/reference/limits.md), using lowered values. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { joinEnsemble } from 'embedded-coord'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
-import { WebSocket } from 'ws'
+import { WebSocket, WebSocketServer } from 'ws'
 import { clientLimits } from '../../../../adapters/clients/limits.ts'
 import { subprotocol } from '../../../../adapters/clients/web-socket.ts'
 import { valueToBytes } from '../../../../lib/remote/protocol/value-bytes.ts'
@@ -33,6 +34,34 @@ describe('serveClients with resource limits', () => {
     await using third = await connect(server.address)
     assert.notEqual(await third.exists('/served'), undefined)
     assert.equal(second.state, 'connected')
+  })
+
+  it('carries a large value through a proxy that splits messages into small fragments', async () => {
+    await using coord = await joinEnsemble()
+    await using server = await serveClients(coord, { port: 0 })
+    const proxy = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', (near) => {
+      near.pause()
+      const far = new WebSocket(server.address, subprotocol).on('open', () => near.resume())
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        from.on('error', () => {}).on('close', () => to.terminate())
+        from.on('message', (data: Buffer) => {
+          for (let at = 0; at < data.length; at += 256)
+            to.send(data.subarray(at, at + 256), { fin: at + 256 >= data.length })
+        })
+      }
+    })
+    try {
+      await once(proxy, 'listening')
+      await using client = await connect(`ws://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
+      const value = new Uint8Array(500_000).fill(7)
+      await client.create('/large', value)
+      assert.deepEqual((await client.getData('/large')).data, value)
+    } finally {
+      proxy.close()
+    }
   })
 
   it('closes an unauthenticated connection that stays idle', async () => {

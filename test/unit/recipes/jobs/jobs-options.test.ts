@@ -37,6 +37,16 @@ async function recorder(
 
 const test = testWith(() => open(1), 'coords')
 
+describe('a worker with a very long name', () => {
+  it('gets jobs', async () => {
+    await using ensemble = await open(1)
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.jobs('mails').work(() => 'sent', { name: 'x'.repeat(20_000) }))
+    const job = await submit(ensemble, coord, 'ann')
+    assert.equal(await ensemble.until(job.result({ timeoutMs: 30_000 })), 'sent')
+  })
+})
+
 describe('a custom job id', () => {
   it('deduplicates submissions while the job is waiting or running, and afterwards for the idKeptMs retention time @slow', async () => {
     await using ensemble = await open(2)

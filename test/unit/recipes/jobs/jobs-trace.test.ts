@@ -130,3 +130,34 @@ describe('the next round of a job that replaces itself', () => {
       assert.deepEqual(headers, { other: 'traceparent,baggage', own: 'baggage' })
     })
 })
+
+describe('the baggage of a job', () => {
+  before(() => {
+    register()
+    propagation.disable()
+    propagation.setGlobalPropagator({
+      inject: (from, carrier, setter) => {
+        setter.set(carrier, 'traceparent', 'parent')
+        for (const [name, { value }] of propagation.getBaggage(from)?.getAllEntries() ?? [])
+          setter.set(carrier, name, value)
+      },
+      extract: (into, carrier, getter) => into.setValue(span, getter.keys(carrier).join()),
+      fields: () => [],
+    })
+  })
+  after(unregister)
+
+  it('is dropped if it is too large, and the job stays in its trace', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
+    const jobs = ensemble.coords[0].jobs('mails')
+    await ensemble.until(jobs.work(() => String(context.active().getValue(span))))
+    for (const [length, headers] of [
+      [100, 'traceparent,tenant'],
+      [1500, 'traceparent'],
+    ] as const) {
+      const baggage = propagation.createBaggage({ tenant: { value: 'x'.repeat(length) } })
+      const job = context.with(propagation.setBaggage(ROOT_CONTEXT, baggage), () => jobs.submit('ann'))
+      assert.equal(await ensemble.until((await ensemble.until(job)).result()), headers)
+    }
+  })
+})
