@@ -1,6 +1,6 @@
 /**
  * Incremental CRC-32. Works around Node's `crc32` discarding the running value when it is given an empty buffer without
- * backing memory.
+ * backing memory. A wrong checksum would make intact data look damaged.
  */
 import { crc32 } from 'node:zlib'
 

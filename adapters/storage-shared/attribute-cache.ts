@@ -1,7 +1,8 @@
 /**
  * Works around attribute caching on network file systems. NFS and EFS cache `stat` results for up to 60 seconds
  * (`acregmax`), so a check based on `stat` can miss changes by another host. Opening a file forces the NFS client to
- * revalidate the file with the server (close-to-open consistency).
+ * revalidate the file with the server (close-to-open consistency). Without that, a member could go on confirming writes
+ * to a store that another host has replaced.
  */
 import { open } from '../../lib/system/disk.ts'
 import { identifyFileSystem } from '../../lib/system/file-systems.ts'

@@ -1,7 +1,7 @@
 /**
  * File operations that retry while another program has the file open. On Windows, virus scanners and indexers briefly
  * open every new file, which makes renaming, removing or opening it fail. Like npm, these helpers retry for a few
- * seconds.
+ * seconds, because a failed rename of a store's file would stop the member.
  */
 import { renameSync } from 'node:fs'
 import { backoffMs } from '../base/backoff.ts'

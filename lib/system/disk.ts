@@ -1,7 +1,8 @@
 /**
  * File operations that never queue in libuv's thread pool. They use the pool while it has a free thread
  * (thread-pool.ts), and a disk thread otherwise (disk-threads.ts). Everything that a write, a start or a takeover waits
- * for uses these functions instead of `node:fs/promises`.
+ * for uses these functions instead of `node:fs/promises`. Otherwise, an application that fills the pool, as by hashing
+ * passwords, would stall every commit and every handover of a lock.
  */
 import fs, { type BigIntStats, type Stats, type StatsFs } from 'node:fs'
 import promises from 'node:fs/promises'

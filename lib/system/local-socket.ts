@@ -13,8 +13,8 @@
  * | later Node.js releases, Deno                     | yes             | yes             | yes                     |
  * | Bun, which accepts at most 107 bytes             | no: EINVAL      | no: EINVAL      | yes                     |
  *
- * Releases up to 0.2.0 bind the NUL-padded form. Two processes without a common form, such as Node.js 20 and Bun, can
- * only detect each other in the kernel's socket table: see `hasUnreachableListener`.
+ * These names lock stores, so no two runtimes may miss each other. Two processes without a common form, such as Node.js
+ * 20 and Bun, can only detect each other in the kernel's socket table: see `hasUnreachableListener`.
  */
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'

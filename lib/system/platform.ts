@@ -1,5 +1,6 @@
 /**
  * Capabilities of the operating system and the JavaScript runtime. All platform and runtime checks belong in this file.
+ * They select how a lock, a durable write or a lease's clock is implemented, because no call of Node.js does so.
  */
 import { constants, existsSync, readFileSync, readlinkSync } from 'node:fs'
 import { homedir, tmpdir, uptime } from 'node:os'

@@ -1,6 +1,6 @@
 /**
- * Creates a temporary directory. Several locations are tried, because a container's file system may be mostly
- * read-only.
+ * Creates the temporary directory in which a backup is staged. Several locations are tried, because backups must also
+ * work in a container whose file system is mostly read-only.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

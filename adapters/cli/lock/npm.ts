@@ -1,6 +1,7 @@
 /**
  * Detects termination signals when `lock` runs under `npx` or an npm script. npm forwards a signal only to its shell,
- * which exits without passing it on. The exit of that shell is therefore treated as SIGTERM.
+ * which exits without passing it on. The exit of that shell is therefore treated as SIGTERM. Otherwise, the
+ * command would keep running, and keep its lock, after its supervisor has stopped it.
  */
 import { readFileSync } from 'node:fs'
 import { clearInterval, setInterval } from '../../../lib/system/ambient.ts'

@@ -1,5 +1,6 @@
 /**
- * Finds and signals the processes of a command that runs under a lock, including orphaned descendants.
+ * Finds and signals the processes of a command that runs under a lock, including orphaned descendants. The lock must
+ * not pass on while any of them still works, and Node.js has no call that lists them.
  *
  * On Linux, a process belongs to the command if it or an ancestor has the command's unique environment variable.
  * Daemons that start their own session with `setsid` are excluded. On other platforms, only the command's descendants
