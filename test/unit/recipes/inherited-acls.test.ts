@@ -486,6 +486,38 @@ describe('the copies of a configuration @slow', () => {
   })
 })
 
+describe('a key below a protected folder of a configuration @slow', () => {
+  for (const key of ['secrets/password', 'secrets/replica/password'])
+    scenario(`is protected in its first rollout, and then follows the folder: ${key}`, async ({ owner, guest }) => {
+      await owner.create('/db', undefined, { acl: [entry('owner'), anyone('r')] })
+      await owner.create('/db/secrets', undefined, { acl: CREATOR_ALL_ACL })
+      const tree = await owner.treeCache('/db')
+      await tree.rollOut({ [key]: 'secret' }, { percent: 0 })
+      await guest.sync()
+      assert.equal(await codeOf(guest.getData('/db/.rollout')), 'COORD_NO_AUTH')
+      await tree.completeRollOut()
+      await owner.setAcl('/db/secrets', [entry('owner'), entry('new')])
+      assert.deepEqual((await owner.getAcl(`/db/${key}`)).acl, [entry('owner'), entry('new')])
+    })
+
+  scenario('follows the folder again after a rollback has restored it', async ({ owner, service }) => {
+    await owner.create('/db/secrets', undefined, { parents: true })
+    await owner.setAcl('/db/secrets', [entry('owner'), entry('deploy', 'cdr'), entry('old', 'r')])
+    await service.addAuth('digest', 'deploy:pw')
+    await service.sync()
+    const tree = await service.treeCache('/db')
+    const first = await tree.publish({ 'secrets/password': 1, 'secrets/own': 1 })
+    const own = [entry('owner'), entry('deploy', 'cdrw')]
+    await owner.setAcl('/db/secrets/own', own)
+    await service.sync()
+    await tree.publish({ 'secrets/password': undefined, 'secrets/own': undefined })
+    await tree.rollback(first)
+    await owner.setAcl('/db/secrets', [...own, entry('new', 'r')])
+    assert.deepEqual((await owner.getAcl('/db/secrets/password')).acl, [...own, entry('new', 'r')])
+    assert.deepEqual((await owner.getAcl('/db/secrets/own')).acl, own)
+  })
+})
+
 describe('a running process that loses its access @slow', () => {
   /** Runs `before` while the service has access, then revokes it, and runs the function that `before` has returned. */
   function revoking(title: string, before: (owner: App, service: App, scene: Scene) => Promise<() => unknown>): void {
