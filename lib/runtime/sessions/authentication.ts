@@ -5,6 +5,7 @@
  */
 
 import { createHash, scrypt } from 'node:crypto'
+import { requireSecret } from '../../base/blank-secret.ts'
 import { CoordError } from '../../base/errors.ts'
 import {
   type AclEntry,
@@ -34,10 +35,11 @@ const scryptBytes = 32
  * Computes the id for an ACL entry of the `digest` scheme: `user:` followed by the base64-encoded SHA-1 of
  * `user:password`, as in ZooKeeper. SHA-1 is weak, so prefer {@link scryptId} unless ZooKeeper clients must
  * authenticate.
- * @throws `TypeError` if `user` contains a colon.
+ * @throws `TypeError` if `user` contains a colon, or `password` is blank.
  */
 export function digestId(user: string, password: string): string {
   requireUser(user)
+  requireSecret('password', password)
   return digestOfCredentials(`${user}:${password}`)
 }
 
@@ -49,10 +51,11 @@ function digestOfCredentials(credentials: string): string {
 /**
  * Computes the id for an ACL entry of the `scrypt` scheme: `user:` followed by the scrypt hash of the password, salted
  * with the user name.
- * @throws `TypeError` if `user` contains a colon.
+ * @throws `TypeError` if `user` contains a colon, or `password` is blank.
  */
 export async function scryptId(user: string, password: string): Promise<string> {
   requireUser(user)
+  requireSecret('password', password)
   return hashedId(user, password, () => true)
 }
 

@@ -6,7 +6,7 @@ import { serveOperatorPage } from 'embedded-coord/adapters/operator'
 import { webSocketTransport } from 'embedded-coord/adapters/transport-websocket'
 import { connectZooKeeper, serveZooKeeper } from 'embedded-coord/adapters/zookeeper'
 import { connect } from 'embedded-coord/client'
-import { type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { type Coord, digestId, joinEnsemble, scryptId } from '../../../lib/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 
 describe('a blank option', () => {
@@ -45,6 +45,13 @@ describe('a blank option', () => {
     for (const blank of ['\n', ' ', `${undefined}`, `${null}\n`])
       for (const secret of [blank, ['a good secret', blank]])
         await assert.rejects(joinEnsemble({ secret }), /TypeError: secret(\[1\])? must be a non-empty string/)
+  })
+
+  it('password is rejected, because anyone could log in with it, even as the superuser', async () => {
+    for (const password of [undefined as never, '', `${undefined}`]) {
+      assert.throws(() => digestId('super', password), /TypeError: password must be a non-empty string/)
+      await assert.rejects(scryptId('ops', password), /TypeError: password must be a non-empty string/)
+    }
   })
 
   it('admin starts no endpoint, and neither does false', async () => {
