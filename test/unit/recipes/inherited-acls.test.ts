@@ -570,6 +570,37 @@ describe('a running process that loses its access @slow', () => {
     }
   })
 
+  revoking('gives back the queue item that it cannot finish', async (owner, service) => {
+    await owner.queue('/a').put(1)
+    const item = await service.queue('/a').take()
+    return async () => {
+      assert.equal(await codeOf(item.done()), 'COORD_NO_AUTH')
+      assert.equal((await owner.queue('/a').take()).value, 1)
+    }
+  })
+
+  revoking('does not block a schedule', async (owner, service) => {
+    service.schedule('a', { everyMs: 1000 }, nothing).on('failed', nothing)
+    return () => new Promise((resolve) => owner.schedule('a', { everyMs: 1000 }, resolve))
+  })
+
+  revoking('can still leave a group and a service', async (owner, service) => {
+    const membership = await service.group('/a').join(1)
+    const registration = await service.services.register('b', { url: 'http://api.invalid' })
+    return async () => {
+      await membership.leave()
+      await registration.close()
+      await owner.sync()
+      const left = (await descendantsOf(owner, '/a')).concat(await descendantsOf(owner, '/services/b'))
+      assert.deepEqual(left, [])
+    }
+  })
+
+  revoking('does not keep a runOnce that it cannot record', async (owner, service, { sleep }) => {
+    const running = codeOf(service.runOnce('a', () => sleep(2000)))
+    return async () => assert.deepEqual([await owner.runOnce('a', nothing), await running], [true, 'COORD_NO_AUTH'])
+  })
+
   revoking('gets no event from a persistent watch', async (owner, service) => {
     const events: string[] = []
     await owner.counter('/a').add()
