@@ -22,9 +22,14 @@ export function notationsOf(bytes: Uint8Array): readonly Notation[] {
   return /[^\P{Cc}\t\n\r]/u.test(text) ? ['hex', 'text'] : ['text', 'hex']
 }
 
+/** Whether `set` may need `--raw` to do what the editor does, which is to replace JSON or CBOR with other data. */
+export const mayNeedRaw = (bytes: Uint8Array, notation: Notation): boolean =>
+  notation !== 'json' && notationsOf(bytes)[0] !== 'text'
+
 function isJson(text: string): boolean {
   try {
-    JSON.parse(text)
+    // The value encodings skip a byte order mark too.
+    JSON.parse(text.replace(/^\uFEFF/, ''))
     return true
   } catch {
     return false

@@ -1,9 +1,19 @@
 /** Displays a node's data as JSON, text or hexadecimal, and edits it with a version check. */
 import type { ComponentChild } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import { Command, commandLine, Dialog } from './action.ts'
 import { usePage } from './context.ts'
-import { editable, entered, hexDump, indented, type Notation, notationsOf, shownMax, textIfUtf8 } from './data.ts'
+import {
+  editable,
+  entered,
+  hexDump,
+  indented,
+  mayNeedRaw,
+  type Notation,
+  notationsOf,
+  shownMax,
+  textIfUtf8,
+} from './data.ts'
 import { size } from './format.ts'
 import { html } from './html.ts'
 import { fetchAnswer, change as makeChange, ServerError } from './server.ts'
@@ -128,8 +138,7 @@ function Editor({ path, bytes, version, notation, onChange, onClose }: EditorPro
     setBusy(false)
   }
   const shown = notation === 'hex' ? '…' : text.length > 400 ? `${text.slice(0, 400)}…` : text
-  // Like the editor, the command may then replace JSON with other data.
-  const raw = notation === 'json' ? [] : ['--raw']
+  const raw = useMemo(() => (mayNeedRaw(bytes, notation) ? ['--raw'] : []), [bytes, notation])
   return html`<${Dialog} onClose=${onClose}>
     <form onSubmit=${save}>
       <h2 id="dialog-title">${path}</h2>
