@@ -102,6 +102,7 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   }
   const joining = new Joining()
   let isJoined = false
+  let joinDelayMs = 0
   const onFailed = (error: Error): void => {
     if (isJoined && error instanceof CoordError) coord.onFailed(error)
     else joining.fail(error)
@@ -120,6 +121,7 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
     onMessage: (message) => {
       switch (message.kind) {
         case 'view':
+          joinDelayMs = message.joinDelayMs ?? 0
           calibration?.cancel()
           runner.audit()
           break
@@ -158,7 +160,7 @@ async function join(options: JoinOptions, context: ThreadedContext, hasPreloads:
   const joinTimeoutMs = (): number =>
     options.joinTimeoutMs ?? defaultJoinTimeoutMs(member.bootstrapLease?.replaceAfterMs)
   const initialMs = joinTimeoutMs()
-  const extensionMs = (): number => joinTimeoutMs() - initialMs
+  const extensionMs = (): number => joinTimeoutMs() - initialMs + joinDelayMs
   const late = (): Error => new CoordError('COORD_TIMEOUT', `did not join an ensemble within ${joinTimeoutMs()} ms`)
   const isProgressing = (): boolean =>
     options.joinTimeoutMs === undefined && member.bootstrapLease?.archive?.isRestoring === true

@@ -21,7 +21,7 @@ export type UnlistedHoldersOptions = Pick<
   'clock' | 'storage' | 'transport' | 'lease' | 'sessionTimeoutMs'
 >
 
-/** The default session timeout. A longer wait would outlast `joinTimeoutMs`, and stall a debugging session. */
+/** The default session timeout. A longer wait would stall a deploy or a debugging session. */
 const waitMsMax = 10_000
 
 export class UnlistedHolders {
@@ -30,6 +30,7 @@ export class UnlistedHolders {
   readonly #waitMs: number
   #core: { readonly peer: Peer; readonly startedAt: number } | undefined
   #servesOtherMachines = false
+  #hasBegun = false
   #running: { readonly wait: GraceWait; readonly ended: Promise<void> } | undefined
 
   constructor(options: UnlistedHoldersOptions, waits: GraceWaits) {
@@ -57,6 +58,17 @@ export class UnlistedHolders {
     const isReachable = transport?.exposed === true || this.#servesOtherMachines
     if (!isReachable || storage.durable || lease !== undefined) return undefined
     return this.#core !== undefined && isFounder(this.#core.peer.zab) ? sessionTimeoutMs : undefined
+  }
+
+  /**
+   * The time to add to `joinTimeoutMs`, because a shorter timeout would end every start during the wait. It is 0 while
+   * a founder is missing, because the join would then time out without the wait too.
+   */
+  get joinDelayMs(): number {
+    if (!this.#hasBegun || this.#core === undefined) return 0
+    const { options, self, links } = this.#core.peer.zab
+    const present = [self, ...[...links.values()].map(({ peer }) => peer)].map(({ address }) => address)
+    return options.founders.every((address) => present.includes(address)) ? this.#waitMs : 0
   }
 
   onCoreStarted(peer: Peer): void {
@@ -90,6 +102,7 @@ export class UnlistedHolders {
     const sinceStartMs = awakeNow(clock) - startedAt
     const remainingMs = this.#waitMs - Math.max(sinceStartMs, isBlank ? 0 : this.#ensembleAgeMs)
     if (remainingMs <= 0) return
+    this.#hasBegun = true
     const ended = new Deferred<void>()
     const timer = setAwakeTimer(clock, remainingMs, () => {
       wait.cancel()

@@ -46,6 +46,11 @@ for (const reachedBy of ['members', 'clients'] as const)
       assert.ok(ms >= 10_000 && ms < 11_000, `${ms} ms`)
     })
 
+    it('starts although its joinTimeoutMs is shorter than the wait', async () => {
+      const ms = await msUntilLockInNewContainers({ join: { joinTimeoutMs: 5000 }, reachedBy })
+      assert.ok(ms >= 10_000 && ms < 11_000, `${ms} ms`)
+    })
+
     it('does not wait after a restart on its stores', async () => {
       await using fleet = await VirtualFleet.start({ durable: true, join, reachedBy })
       await fleet.advance(1000)
@@ -92,6 +97,14 @@ for (const reachedBy of ['members', 'clients'] as const)
 describe('a new ensemble @slow', () => {
   it('does not wait if only its own machine can reach it', async () => {
     assert.ok((await msUntilLockInNewContainers({ join })) < 1000)
+  })
+
+  it('times out after joinTimeoutMs if a founder is missing', async () => {
+    await using fleet = await VirtualFleet.start({ reachedBy: 'members' })
+    const founders = fleet.machines.map(({ address }) => address)
+    for (const machine of fleet.machines) fleet.replace(machine)
+    const joining = fleet.world.start(fleet.machine, founders, { joinTimeoutMs: 5000 })
+    await assert.rejects(fleet.until(joining, 5100), { code: 'COORD_TIMEOUT' })
   })
 
   it('names the wait in the error of a call that times out', async () => {

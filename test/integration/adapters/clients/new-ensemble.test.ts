@@ -68,6 +68,12 @@ describe('a new ensemble with a server for other machines', () => {
   for (const [way, start] of Object.entries(starts))
     test(`waits before its start resolves, with ${way}`, (world) => assertWaitsAtItsStart((port) => start(world, port)))
 
+  test('does not count its wait towards joinTimeoutMs, with share', async (world) => {
+    const [port] = (await freePorts(1)) as [number]
+    const options = { ...serving(port), share: world.folder(), sessionTimeoutMs: 10_000, joinTimeoutMs: 8000 }
+    await (await world.join(options)).lock('/x')
+  })
+
   test("waits only in ready() with waitFor: 'start'", async (world) => {
     const [port] = (await freePorts(1)) as [number]
     const coord = await world.join({ ...serving(port), sessionTimeoutMs: 10_000, waitFor: 'start' })
@@ -96,6 +102,19 @@ describe('a new ensemble with a server for other machines', () => {
     await local.close()
     await client.create('/moved')
     assert.deepEqual([lock.held, client.session.timeoutMs], [true, 60_000])
+  })
+})
+
+describe("a new ensemble whose members use the application's server", () => {
+  test('does not count its wait towards joinTimeoutMs in a thread', async (world) => {
+    const module = join(world.folder(), 'options.mjs')
+    writeFileSync(
+      module,
+      `import { createServer } from 'node:http'
+      export default { listen: { server: createServer().listen(0, '127.0.0.1').unref() }, storage: 'memory' }`,
+    )
+    const coord = await world.join({ thread: pathToFileURL(module), secret: 'of this test', joinTimeoutMs: 8000 })
+    await coord.lock('/x')
   })
 })
 
