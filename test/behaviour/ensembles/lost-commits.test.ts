@@ -1,8 +1,10 @@
 /** Stores lose commits that they have confirmed, as in a failover of their database server to a lagging standby. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/coord/coord.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { warningsOf } from '../../support/coords.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
 import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const coordOf = ({ coord }: Machine): Coord<unknown> => coord ?? assert.fail('the member has not started')
@@ -53,6 +55,26 @@ describe('a store that has lost confirmed commits @slow', () => {
     await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
     assert.ok(await fleet.until(coordOf(fleet.machine).exists('/invoice')), 'a restart keeps the earlier writes')
   })
+
+  for (const durable of [false, true])
+    it(`leaves the last copy of those commits to an observer ${durable ? 'with' : 'without'} a store`, async () => {
+      await using fleet = await VirtualFleet.start({ durable: true, delayMs: { min: 5, max: 5 } })
+      using folder = new TempFolder()
+      const founders = fleet.machines.map(({ address }) => address)
+      const machine = fleet.world.addMachine('observer', durable)
+      const observer = await fleet.until(fleet.world.start(machine, founders, { role: 'observer' }))
+      const warnings = warningsOf(observer)
+      const failOver = await standbyOf(fleet, fleet.machines)
+      await fleet.until(observer.create('/acknowledged'))
+      const { lastZxid } = observer.member
+      await failOver()
+      await fleet.advance(30_000)
+      assert.doesNotMatch(warnings.join(), /all founders restarted/)
+      assert.deepEqual([observer.failure, observer.member.lastZxid >= lastZxid], [undefined, true])
+      await observer.exportSnapshot(folder.at('rescued'))
+      await using restored = await joinEnsemble({ restoreFrom: folder.at('rescued') })
+      assert.ok(await restored.exists('/acknowledged'))
+    })
 
   it('is not replaced by the new ensemble of a sole founder that restarts empty', async () => {
     await using fleet = await VirtualFleet.start({ members: 1, durable: true })

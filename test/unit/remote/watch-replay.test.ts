@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { epochOf, zxidFrom } from '../../../lib/base/zxid.ts'
-import type { Client, WatchEvent } from '../../../lib/index.ts'
+import { type Client, CREATOR_ALL_ACL, type WatchEvent } from '../../../lib/index.ts'
 import type { CallFrame, ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
@@ -37,6 +37,18 @@ describe('a persistent watch without onGap', () => {
     await ensemble.until(reader.sync())
     assert.equal(session.state, 'lost')
     assert.deepEqual(lines, ['changed /price', 'deleted /price'])
+  })
+
+  test('is replayed with the identity of the lost session @slow', async (fleet) => {
+    const remote = connectMoving(fleet)
+    const { lines, listener } = recorder()
+    const writer = otherThan(fleet, remote)
+    for (const client of [writer, remote.client]) await fleet.until(client.addAuth('digest', 'ann:secret'))
+    await fleet.until(remote.client.create('/private', '', { acl: CREATOR_ALL_ACL }))
+    await fleet.until(remote.client.addWatch('/private', 'persistent', listener))
+    await betweenSessions(fleet, remote, () => writer.setData('/private', 'new'))
+    await fleet.until(remote.client.sync())
+    assert.deepEqual(lines, ['changed /private'])
   })
 
   test('gets a gap event with its own path if the member no longer has the changes @slow', async (fleet) => {
