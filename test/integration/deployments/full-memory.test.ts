@@ -76,6 +76,29 @@ describe('members with a small heap', () => {
       assert.deepEqual(new Set(await run(late, 'drain')), new Set(accepted))
     })
 
+  it('are filled to the default budget of a container, and restart and catch up within its limit', async () => {
+    using folder = new TempFolder()
+    await using children = new Children()
+    const ports = await freePorts(3)
+    const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
+    const limit = 256 * MiB
+    const member = async (index: number): Promise<ChildProcess> => {
+      const options = { name: `m${index}`, peers, listen: { port: ports[index] } }
+      const env = { ...containerEnv, MEMORY_LIMIT: `${limit}` }
+      return children.add(await start(128, options, folder.at(options.name), env))
+    }
+    const [first, , last] = await Promise.all([member(0), member(1), member(2)])
+    assert.ok((await run(first, 'fillWithValues')) > 2000)
+    await run(last, 'phases')
+    await kill(last)
+    await run(first, 'overwrite')
+
+    const late = await member(2)
+    assert.ok((await run(late, 'phases')).includes('snapshot'))
+    const peak = await run(late, 'peakBytes')
+    assert.ok(peak < limit, `${peak} resident bytes`)
+  })
+
   it('reject sleeping workflows by default before they exceed the memory of a container', async () => {
     using folder = new TempFolder()
     await using children = new Children()

@@ -36,6 +36,16 @@ const commands = {
     }
     return accepted
   },
+  /** Creates nodes whose values lie outside the heap. Once one is rejected, makes room for `overwrite`. */
+  async fillWithValues(): Promise<number> {
+    let count = 0
+    const createAll = async (): Promise<never> => {
+      for (;;) await coord.create(`/value-${count++}`, 'x'.repeat(50_000))
+    }
+    await Promise.all(Array.from({ length: 8 }, () => assert.rejects(createAll(), { code: 'COORD_QUOTA_EXCEEDED' })))
+    for (let index = 0; index < 40; index++) await coord.delete(`/value-${index}`)
+    return count
+  },
   /** Submits workflows that sleep, between reads. Resolves with their number once one is rejected. */
   async fillWithWorkflows(): Promise<number> {
     await coord.create('/page', 'x'.repeat(4000))
@@ -80,7 +90,10 @@ const commands = {
   /** Leaves out the pages of mapped files, mostly the Node.js binary, because a container reclaims them. */
   async peakBytes(): Promise<number> {
     const status = await readFile('/proc/self/status', 'utf8').catch(() => '')
-    return (process.resourceUsage().maxRSS - Number(/^RssFile:\s*(\d+) kB/m.exec(status)?.[1] ?? 0)) * 1024
+    const kBOf = (field: string, otherwise: number): number =>
+      Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(status)?.[1] ?? otherwise)
+    // On Linux, `maxRSS` starts at the size of the parent process.
+    return (kBOf('VmHWM', process.resourceUsage().maxRSS) - kBOf('RssFile', 0)) * 1024
   },
 }
 
