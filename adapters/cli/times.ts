@@ -2,7 +2,7 @@
 import { wallNow } from '../../lib/system/ambient.ts'
 import { UsageError } from './exits.ts'
 
-const unitMs = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const
+export const unitMs = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const
 
 const timestamp = /^(?<date>\d{4}-\d\d-\d\d)(?<minute>[T ]+\d\d?:\d\d(?<second>:\d\d(?<fraction>\.\d+)?)?)?/i
 

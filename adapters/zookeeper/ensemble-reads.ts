@@ -66,6 +66,8 @@ export async function performRead(
       return { type: 'done' }
     case 'getValues':
       return failed('COORD_UNIMPLEMENTED', 'ZooKeeper does not support key-value stores')
+    case 'getJobIndex':
+      return failed('COORD_UNIMPLEMENTED', 'ZooKeeper does not index the groups of a job queue')
     case 'getMode':
       return failed('COORD_UNIMPLEMENTED', 'ZooKeeper does not report whether a node is a container or has a TTL')
     default:

@@ -1,7 +1,8 @@
 /** Resolves the name of a job queue to its znodes. A queue in a namespace is named by its full path. */
 
 import type { RecipeContext } from '../api/recipe-context.ts'
-import { CoordError } from '../base/errors.ts'
+import { CoordError, ignoring } from '../base/errors.ts'
+import type { Client } from '../coord/client.ts'
 import { listChildren } from '../recipes/common/parents.ts'
 import { absolutePath, below } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
@@ -38,4 +39,21 @@ export async function requireJobs(client: RecipeContext, name: string): Promise<
 /** Returns the overview of a job queue. Throws `COORD_NO_NODE` if the queue does not exist. */
 export async function overviewNamed(client: RecipeContext, name: string): Promise<JobsOverview> {
   return jobsAt(client, (await requireJobs(client, name)).paths.root)
+}
+
+/**
+ * Locates a job queue for changes that create nodes, such as a retry. The returned recipe context creates nodes with the queue's ACL.
+ *
+ * A retried job normally keeps its own ACL. The job gets the queue's ACL instead if its own ACL is open to everyone, or
+ * if the ensemble's feature level (protocol version) is below 5.
+ */
+export async function locationFor(client: Client<Uint8Array>, name: string): Promise<JobsLocation> {
+  const location = await requireJobs(client.recipeContext(), name)
+  const { paths } = location
+  for (const path of [paths.tasks, paths.failed]) {
+    const found = await client.getAclWithOrigin(path).catch(ignoring('COORD_NO_NODE', 'COORD_NO_AUTH'))
+    if (found === undefined) continue
+    return found.inheritedLevels > 0 ? location : locateJobs(client.recipeContext({ acl: found.acl }), name)
+  }
+  return location
 }

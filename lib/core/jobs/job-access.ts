@@ -33,8 +33,8 @@ export class JobAccess {
     return this.may('c', root) && (node === undefined || this.may('d', root))
   }
 
-  /** Whether the session may read this job or dead letter, and delete it recursively. */
-  mayRemove(parent: 'items' | 'failed', name: string, node: Znode): boolean {
+  /** Whether the session may read this job, dead letter or limit, and delete it recursively. */
+  mayRemove(parent: 'items' | 'failed' | 'limits', name: string, node: Znode): boolean {
     const { tree, identities } = this.#context
     const parentPath = `${this.#root}/${parent}`
     if (!this.may('r', node) || !this.may('d', tree.existing(parentPath))) return false

@@ -84,6 +84,7 @@ function pathsOf(read: ReadOperation): readonly string[] {
     case 'getAcl':
     case 'getMode':
     case 'getValues':
+    case 'getJobIndex':
     case 'addWatch':
     case 'removeWatches':
     case 'checkWatches':

@@ -44,6 +44,10 @@ const recipes: Readonly<Record<string, Recipe>> = {
     handles: { Group: 'group', GroupView: 'view', GroupMembership: 'membership' },
     data: 'GroupMember JoinGroupOptions WaitOptions',
   },
+  'job-groups': {
+    handles: { JobGroup: 'group' },
+    data: 'JobBlocker JobGroupLimits JobGroupStatus JobRate JobsLimits JobsPause',
+  },
   jobs: {
     functions: 'jobs',
     handles: { Jobs: 'jobs', Job: 'job', JobRun: 'run', Worker: 'worker' },

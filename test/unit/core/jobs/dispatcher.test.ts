@@ -1,6 +1,7 @@
 /** Limits and edge cases of the job dispatcher. dispatcher-walk.test.ts covers its general invariants. */
 import assert from 'node:assert/strict'
 import { zxidPlus, zxidZero } from '../../../../lib/base/zxid.ts'
+import { bucketOf } from '../../../../lib/core/jobs/kept-ids.ts'
 import type { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { ReplicatedState as State } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
@@ -263,7 +264,7 @@ describe('the job dispatcher', () => {
     assert.equal(queue.assigned('w'), 1)
     queue.apply({ type: 'expireSession', session: alice, generation: 1 })
     assert.deepEqual(queue.state.tree.existing(`${root}/items`).childNames(), ['a'])
-    assert.ok(queue.state.tree.find(`${root}/taken/a`) !== undefined)
+    assert.ok(queue.state.tree.find(`${root}/taken/${bucketOf('a')}`) !== undefined)
   })
 
   it('returns a valid next dispatch time even when polled in the middle of applying a large log entry', () => {

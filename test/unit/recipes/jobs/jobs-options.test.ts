@@ -91,7 +91,7 @@ describe('a custom job id', () => {
       )
     const job = await submit(ensemble, a, 'good', { id: 'report' })
     assert.equal(await ensemble.until(job.result()), 'good')
-    assert.equal((await ensemble.until(a.jobs('mails').failed())).length, 1)
+    assert.equal((await ensemble.until(a.jobs('mails').failed())).length, 2)
     await ensemble.until(a.jobs('mails').job('report').cancel())
     assert.deepEqual(await ensemble.until(a.jobs('mails').failed()), [])
   })

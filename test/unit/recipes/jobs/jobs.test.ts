@@ -67,8 +67,12 @@ describe('a job queue', () => {
       await ensemble.advance(6_000)
     }
     await ensemble.advance(60_000)
-    const pauses = times.slice(1).map((time, index) => Math.round((time - (times[index] as number)) / 1000))
-    assert.deepEqual(pauses, [1, 2, 4, 8, 16])
+    const pauses = times.slice(1).map((time, index) => (time - (times[index] as number)) / 1000)
+    assert.deepEqual(
+      pauses.map((pause, index) => Math.abs(pause / 2 ** index - 1) < 0.26),
+      Array(5).fill(true),
+      pauses.join(),
+    )
     assert.deepEqual([attempts, keys.size], [[1, 2, 3, 4, 5, 6], 1])
     await assert.rejects(ensemble.until(job.result()), { code: 'COORD_JOB_FAILED', message: /no connection/ })
     const [failed] = await ensemble.until(submitter.jobs('mails').failed())

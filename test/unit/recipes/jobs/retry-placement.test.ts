@@ -85,7 +85,7 @@ for (const [assigner, session] of Object.entries({ dispatcher: {}, 'elected mast
       const start = ensemble.now
       await runOne(ensemble, jobs)
       assert.deepEqual([tried.length, new Set(tried).size], [3, 1])
-      assert.ok(ensemble.now - start < 3200, `the backoffs of 1 s and 2 s took ${ensemble.now - start} ms`)
+      assert.ok(ensemble.now - start < 3950, `the backoffs of up to 1.25 s and 2.5 s took ${ensemble.now - start} ms`)
     })
   })
 

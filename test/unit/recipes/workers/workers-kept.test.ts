@@ -147,7 +147,7 @@ describe('a submitted task @slow', () => {
     assert.ok(tries.length > before, 'it is tried')
     for (const [index, pause] of pauses.entries()) {
       const right = 2 ** index
-      assert.ok(pause >= right - 0.1 && pause < right + 1, `${pauses.join()}`)
+      assert.ok(pause >= 0.75 * right - 0.1 && pause < 1.25 * right + 1, `${pauses.join()}`)
     }
   })
 
