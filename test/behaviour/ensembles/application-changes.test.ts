@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type Coord, CREATOR_ALL_ACL, OPEN_ACL } from '../../../lib/index.ts'
-import { Operator } from '../../../lib/operator/index.ts'
 import type { TaskRun, Worker } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { type Change, deployAndRollBack, type Fleet, type Process } from './application-fleet.ts'
@@ -220,7 +219,7 @@ const rows: Readonly<Record<string, Row>> = {
     true,
     'caught:2 caught:2 caught:8 caught:2 caught:2',
   ),
-  "the master's attempts and policy apply to tasks": {
+  "the master's policy and the lower attempts apply to tasks": {
     start: ({ coord, version }, { log }) =>
       quiet(
         coord
@@ -232,14 +231,14 @@ const rows: Readonly<Record<string, Row>> = {
       await (await admin.workers('/tasks').submit(1)).finished()
       return `${log.length}-on-${new Set(log).size}`
     },
-    expected: '2-on-2 2-on-2 3-on-1 3-on-1 2-on-2',
+    expected: '2-on-2 2-on-2 3-on-1 2-on-1 2-on-2',
   },
   'the last list of partitions wins': {
     start: ({ coord, version }) => coord.workers('/shards').partition(version ? { a: 1 } : { a: 1, b: 2 }),
     observe: taskIds,
     expected: 'a+b a a a+b a+b',
   },
-  'a partition keeps its value': changingAPartition('a', 'old'),
+  'a partition follows its last value': changingAPartition('a', 'old new new old old'),
   "a new key changes a partition's value": changingAPartition('a2', 'old new new old old'),
   'resize overrides the permits of every version': {
     beforeDeploy: (from, _to, { admin }) => from === 0 && admin.semaphore('/old', 2).resize(3),
@@ -388,16 +387,18 @@ const rows: Readonly<Record<string, Row>> = {
     expected: 'none none none none none BAD_DATA',
   },
 
-  'failed partitions stay until they are retried': {
+  'partitions that a version fails run in the other one': {
     async start({ coord, version }) {
       const shards = coord.workers('/shards', { attempts: 2 })
       await quiet(shards.work(version ? fail : read, { capacity: 6 }))
       await shards.partition(Object.fromEntries(range(6).entries()))
     },
-    observe: async ({ admin }) =>
-      (await admin.workers('/shards').status()).tasks.filter(({ state }) => state === 'running').length,
-    cleanUp: ({ admin }) => new Operator(admin).workAction('/shards', 'retryTask', {}),
-    expected: '6 3 0 0 0 6',
+    async observe({ admin, ensemble }) {
+      // The backoff of a failing partition lasts up to 30 s.
+      await ensemble.sleep(45_000)
+      return (await admin.workers('/shards').status()).tasks.filter(({ state }) => state === 'running').length
+    },
+    expected: '6 6 0 6 6',
   },
   'a list of partitions outlives its process': {
     start: ({ coord, version }) => version > 0 && coord.workers('/shards').partition({ a: 1 }),

@@ -249,7 +249,7 @@ async function crashLoop(api: Api, seed: number): Promise<Outcome> {
     )
     return new Promise(() => {})
   }
-  for (let starts = 0; starts < 8 && isBlocked; starts += 1) {
+  for (let starts = 0; starts < 14 && isBlocked; starts += 1) {
     if (starts > 0) coord = await ensemble.restart(coord)
     const worker = await ensemble.until(coord.jobs('q').work(perform, { attempts: 1 }))
     worker.on('failed', () => {})

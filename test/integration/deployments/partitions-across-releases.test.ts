@@ -1,4 +1,4 @@
-/** A broken worker of partitions beside masters and workers of release 0.11.0, which do not limit its share. */
+/** A broken worker of partitions beside masters and workers of release 0.13.0, which give partitions up. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from '../../../adapters/clients/client.ts'
@@ -13,10 +13,10 @@ const fail = (): Promise<unknown> => Promise.reject(new Error('no database'))
 const start = async (client: Client<unknown>, fn: typeof read) =>
   (await client.workers('/shards', { attempts: 2 }).work(fn, { capacity: 12 })).on('failed', () => {})
 
-describe('a broken worker of partitions beside release 0.11.0', () => {
+describe('a broken worker of partitions beside release 0.13.0', () => {
   for (const isMasterOld of [false, true])
-    it(`leaves failures that the other release takes over from ${isMasterOld ? 'an old' : 'a new'} master`, async () => {
-      const release = await releasedWithClients('0.11.0')
+    it(`stops no partition for good, if the first master is ${isMasterOld ? 'old' : 'new'}`, async () => {
+      const release = await releasedWithClients('0.13.0')
       await using old = await release.joinEnsemble(options)
       await using server = await release.serveClients(old, { port: 0 })
       await using current = await connect([server.address], options)
@@ -31,19 +31,19 @@ describe('a broken worker of partitions beside release 0.11.0', () => {
       await untilEachRuns(4)
 
       const canary = await start(second, fail)
-      const failed = await until('no retry is left', async () => {
-        const { tasks, workers } = await shards.status()
-        const stopped = tasks.filter(({ state }) => state !== 'running')
-        const isIdle = workers.some(({ id, tasks }) => id === canary.id && tasks === 0)
-        return isIdle && stopped.length > 0 && stopped.every(({ state }) => state === 'failed') && stopped
-      })
-      if (!isMasterOld) assert.equal(failed.length, 3)
-      for (const { error } of failed) assert.equal(error, 'Error: no database')
+      const failures: unknown[] = []
+      canary.on('failed', (error) => failures.push(error))
+      const hasSettled = async (): Promise<boolean> => {
+        const states = (await shards.status()).tasks.map(({ state }) => state)
+        if (isMasterOld) return states.includes('failed')
+        assert.ok(!states.includes('failed'))
+        return failures.length >= 6 && canary.tasks.length === 0 && states.every((state) => state === 'running')
+      }
+      await until('the partitions of the canary have been given up, or have moved', hasSettled)
 
       await canary.close()
       await master.close()
       await until('the other release has the master', () => others.some(({ isMaster }) => isMaster))
-      await second.delete('/shards/failed', { recursive: true })
       await untilEachRuns(6)
     })
 })

@@ -197,11 +197,11 @@ export const incidents: readonly Scene[] = [
     alerts: ['CoordTasksFailed'],
     happens: async (recording) => {
       const { fleet, leader } = recording
-      const shards = (leader.coord as Coord<unknown>).workers('/shards', { attempts: 2 })
+      const shards = (leader.coord as Coord<unknown>).workers('/shards')
       const worker = await fleet.until(shards.work(() => Promise.reject(new Error('no database'))))
       worker.on('failed', () => {})
       await fleet.until(shards.partition({ a: new Uint8Array(1) }))
-      await recording.pass(2)
+      await recording.pass(4)
     },
   },
   {

@@ -215,6 +215,7 @@ describe('closing from a callback @slow', () => {
       await ensemble.advance(60_000)
       const expected = caller === 'the run' ? ['closed', 'returned', 'next'] : ['returned', 'closed', 'next']
       assert.deepEqual(order.slice(0, 3), expected)
+      assert.equal(/has waited/.test(warnings.messages.join()), caller === 'the run')
     })
 
   test('a running job leaves process.emit and the listeners of process alone', async (ensemble) => {

@@ -20,10 +20,7 @@ export const exceptions = {
     'rate-limits',
     'A call that an outage or `close()` interrupts may have used up a permit, although it rejects or times out.',
   ],
-  leftAlready: [
-    'barriers',
-    'A `leave` that times out or is aborted has still left, and any further `leave` resolves at once.',
-  ],
+  closedParticipant: ['barriers', 'Leaves without waiting for the others.'],
   abortedFiring: ['schedules', 'A firing can start with an aborted signal'],
 } as const
 

@@ -131,17 +131,21 @@ export const situations: Readonly<Record<string, Situation>> = {
     const [own, other] = [a.doubleBarrier('/d', 2), b.doubleBarrier('/d', 2)]
     await Promise.all([own.enter(), other.enter()])
     let left: Promise<void> | undefined
-    let calls = 0
+    let isClosed = false
+    const close = (): Promise<void> => {
+      isClosed = true
+      return own.close()
+    }
     const leave = async (options?: WaitOptions): Promise<void> => {
-      const isRepeated = calls++ > 0
+      const wasClosed = isClosed
       await own.leave(options)
-      expect(left ?? allowed('leftAlready', isRepeated), 'leaves while another participant works')
+      expect(left ?? allowed('closedParticipant', wasClosed), 'leaves while another participant works')
     }
     return {
       takes: 'wait',
       call: leave,
       grant: () => (left = other.leave()),
-      rivals: { close: () => own.close(), leave },
+      rivals: { close, leave },
     }
   },
   'queue.take, new path': taking('queue', 'take'),
