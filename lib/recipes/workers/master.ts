@@ -166,6 +166,7 @@ export class Master {
     const scope = new SessionScope(this.#context, waiter.session, this.#closing.signal)
     const { signal } = scope
     scope.endWith({ path: waiter.path, czxid: waiter.token })
+    scope.endIfDenied(this.#paths.masters)
     // Register the election node for stall detection. If the ensemble member runs in a separate thread, it can detect
     // that this event loop has stalled and pass the master role to the next worker (thread/stalled-jobs.ts).
     const guard = waiter.session.guard(waiter.path, waiter.token)

@@ -570,6 +570,25 @@ describe('a running process that loses its access @slow', () => {
     }
   })
 
+  revoking('does not keep the jobs that its worker is given', async (owner, service) => {
+    await service.jobs('a').work(() => 'service', { capacity: 10 })
+    return async () => {
+      const jobs = owner.jobs('a')
+      const job = await jobs.submit(1)
+      await jobs.work(() => 'owner', { attempts: 1 })
+      assert.equal(await job.result(), 'owner')
+    }
+  })
+
+  revoking('gives back the job that it was running', async (owner, service, { sleep }) => {
+    await service.jobs('a').work(() => sleep(2000))
+    const job = await owner.jobs('a').submit(1)
+    return async () => {
+      await owner.jobs('a').work(() => 'owner')
+      assert.equal(await job.result(), 'owner')
+    }
+  })
+
   revoking('gives back the queue item that it cannot finish', async (owner, service) => {
     await owner.queue('/a').put(1)
     const item = await service.queue('/a').take()
@@ -599,6 +618,14 @@ describe('a running process that loses its access @slow', () => {
   revoking('does not keep a runOnce that it cannot record', async (owner, service, { sleep }) => {
     const running = codeOf(service.runOnce('a', () => sleep(2000)))
     return async () => assert.deepEqual([await owner.runOnce('a', nothing), await running], [true, 'COORD_NO_AUTH'])
+  })
+
+  revoking('does not stay the master of its workers', async (owner, service) => {
+    await service.workers('/a').work(nothing)
+    return async () => {
+      await owner.workers('/a').submit(1)
+      await new Promise((resolve) => void owner.workers('/a').work((value) => resolve(value)))
+    }
   })
 
   revoking('gets no event from a persistent watch', async (owner, service) => {
