@@ -16,6 +16,9 @@ const kinds: Record<string, (coord: Coord<Uint8Array>, name: string, value: Uint
   znode: (coord, name, value) => coord.create(`/nodes/${name}`, value, { parents: true }),
   'key with a TTL': (coord, name, value) => coord.keyValue('keys').set(name, value, { ttlMs: 86_400_000 }),
   'waiting job': (coord, _, value) => coord.jobs('mails').submit(value),
+  'waiting job in a group': (coord, name, value) => coord.jobs('mails').submit(value, { group: name.slice(-3) }),
+  'the same with its own orderKey': (coord, name, value) =>
+    coord.jobs('mails').submit(value, { group: name.slice(-3), orderKey: name }),
   'sleeping workflow': (coord, _, value) => coord.jobs('orders').submit(value),
 }
 

@@ -9,6 +9,7 @@ import { calls } from './calls.ts'
 import type { Case } from './case.ts'
 import { gateway } from './gateway.ts'
 import { hostile } from './hostile.ts'
+import { jobGroups } from './job-groups.ts'
 import { type Figures, leastOf, measure, warmUp } from './measure.ts'
 import { operators } from './operators.ts'
 import { type Place, places } from './places.ts'
@@ -75,7 +76,7 @@ export async function runGrowth(args: readonly string[]): Promise<boolean> {
   const { values } = parseArgs({ args: [...args], options })
   const { place, only, short } = values
   if (place !== '' && !isPlace(place)) throw new TypeError(`--place must be one of ${Object.keys(places).join(', ')}`)
-  const all = [...calls, ...recipes, ...steps, ...operators, ...gateway, ...hostile].filter(({ name }) =>
+  const all = [...calls, ...recipes, ...steps, ...jobGroups, ...operators, ...gateway, ...hostile].filter(({ name }) =>
     name.includes(only),
   )
   const runs: readonly (readonly [Place, readonly Case[]])[] =

@@ -16,6 +16,7 @@ import { cpuNanoseconds } from '../processes.ts'
 import { median } from '../statistics.ts'
 import { warmUpInTurn } from '../workloads/in-turn.ts'
 import { type Difference, differenceOf, type Pair } from './difference.ts'
+import { steadyHeapFlags as execArgv } from './heap-flags.ts'
 import { compareJobs, jobLoads } from './jobs.ts'
 import { compareImport, compareLightLoad, lightOperations } from './light.ts'
 
@@ -42,13 +43,6 @@ const options = {
   seconds: { type: 'string', default: '1' },
   'warm-up': { type: 'string', default: '10' },
 } as const
-
-/**
- * Removes two sources of variance that change the CPU time of identical builds by up to 50 %: V8's pretenuring
- * decisions, which are fixed in the first seconds, and the number of full collections, which depends on the size of
- * the young generation.
- */
-const execArgv = ['--no-allocation-site-pretenuring', '--min-semi-space-size=16', '--max-semi-space-size=16']
 
 /** CPU time of one operation, microseconds. */
 async function cpuTimeOf(ensemble: EmbeddedEnsemble, load: Load, seconds: number): Promise<number> {
