@@ -21,6 +21,7 @@ export const servingExamples: Readonly<Record<string, Example>> = {
   'fleet/service.ts': { request: ['PUT', '/config', { itemsMax: 3 }], limitsItsWait: true },
   'microservices/main.ts': { ...order, limitsItsWait: true },
   'shop/shop.ts': { ...order, closesNoServer: true },
+  'webhooks/service.ts': { request: ['PUT', '/endpoints/shop', { url: 'http://127.0.0.1', secret: 'a-secret' }] },
   'workers/server.ts': { ...visit, limitsItsWait: true },
   'frameworks/express/server.mjs': visit,
   'frameworks/fastify/server.mjs': visit,
