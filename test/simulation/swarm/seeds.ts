@@ -1,5 +1,6 @@
 import { thresholdsOf } from '../../support/thresholds/index.ts'
 import { childJobs } from './child-jobs.ts'
+import { orderedJobs } from './ordered-jobs.ts'
 import type { WorkloadFactory } from './workload.ts'
 import { workloads } from './workloads.ts'
 
@@ -17,7 +18,12 @@ export function testSeeds(run: Run, start: number, seeds: number): void {
       using _thresholds = thresholdsOf(seed)
       await run(seed, factories)
     })
-    if (chosen !== undefined || seed % 4 !== 1) continue
+    if (chosen !== undefined) continue
+    it(`ordered jobs keep their order and rates under random faults (seed ${seed})`, async () => {
+      using _thresholds = thresholdsOf(seed)
+      await run(seed, [orderedJobs])
+    })
+    if (seed % 4 !== 1) continue
     it(`child jobs finish under random faults, with small thresholds (seed ${seed})`, async () => {
       using _thresholds = thresholdsOf(seed)
       await run(seed, [childJobs])
