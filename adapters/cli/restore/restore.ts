@@ -3,6 +3,7 @@
  * a new zxid, so no fencing token decreases.
  */
 import { CoordError, ignoring } from '../../../lib/base/errors.ts'
+import { idsIn } from '../../../lib/core/jobs/kept-ids.ts'
 import { isPermitted, noIdentities } from '../../../lib/core/tree/acl.ts'
 import type { AclEntry } from '../../../lib/index.ts'
 import { below, parentOf } from '../../../lib/recipes/common/paths.ts'
@@ -136,7 +137,32 @@ export class Restore {
       await pauseJobs(to, target, (pause ?? from.node(path)).acl, pause?.data)
     }
     await this.#createAncestors()
-    return copyTree({ ...this.#options, rules: new RestoreRules(this.#options, { obstacle }), beforeChildren })
+    const counts = await copyTree({
+      ...this.#options,
+      rules: new RestoreRules(this.#options, { obstacle }),
+      beforeChildren,
+    })
+    for (const target of this.#jobQueues) await this.#restoreKeptIds(below(target, 'taken'))
+    return counts
+  }
+
+  /** The copy skips a bucket of kept ids that the target has with other content, so its missing ids get their own nodes. */
+  async #restoreKeptIds(taken: string): Promise<void> {
+    const { from, to, fromPath, toPath } = this.#options
+    const source = moved(taken, toPath, fromPath)
+    for (const name of from.tree.find(source)?.childNames() ?? []) {
+      const { data, acl } = from.node(below(source, name))
+      if (!name.startsWith('@') || data === undefined || from.isLeftOut(below(source, name))) continue
+      const there = await to.getData(below(taken, name)).catch(ignoring('COORD_NO_NODE'))
+      if (there?.data === undefined) continue
+      const known = new Set(idsIn(there.data).map(([id]) => id))
+      const missing = idsIn(data).filter(([id]) => !known.has(id))
+      const keep = ([id, ttlMs]: readonly [string, number]): Promise<unknown> =>
+        to
+          .create(below(taken, id), undefined, { mode: 'persistent-ttl', ttlMs, acl })
+          .catch(ignoring('COORD_NODE_EXISTS'))
+      await Promise.all(missing.map(keep))
+    }
   }
 
   /** Creates the target's missing ancestors, with their ACLs from the backup, so that a namespace stays protected. */

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { mock } from 'node:test'
 import type * as backups from '../../../../adapters/cli/restore/backup.ts'
+import { bucketOf } from '../../../../lib/core/jobs/kept-ids.ts'
 import { recordIn } from '../../../../lib/core/jobs/records.ts'
 import { creatorAllAcl } from '../../../../lib/core/tree/acl.ts'
 import { type Client, type Coord, joinEnsemble } from '../../../../lib/index.ts'
@@ -110,6 +111,24 @@ describe('import FILE', () => {
     await restore('/shop /old/shop')
     assert.deepEqual([await contentAt('/shop'), await contentAt('/old/shop')], [before, before])
     assert.equal((await coord.getQuota('/old/shop'))?.hardCount, 100)
+  })
+
+  it('restores the order of jobs, and kept ids whose node the target has with other ids', async () => {
+    const hooks = shop.jobs<string>('hooks')
+    const other = range(100_000)
+      .map(String)
+      .find((id) => bucketOf(id) === bucketOf('done')) as string
+    await (await hooks.submit('', { id: 'done', idKeptMs: 3_600_000 })).cancel()
+    for (const id of ['c', 'a', 'b']) await hooks.submit(id, { id, orderKey: 'order-7' })
+    await backUpAndDelete()
+    await coord.create('/shop')
+    await (await hooks.submit('', { id: other, idKeptMs: 3_600_000 })).cancel()
+    await restore()
+    for (const id of ['done', other]) assert.equal((await hooks.submit('', { id, idKeptMs: 1000 })).isNew, false)
+    const ran: string[] = []
+    await hooks.work((id) => ran.push(id), { capacity: 3 })
+    await until('the jobs have run', () => ran.length === 3)
+    assert.equal(ran.join(), 'c,a,b')
   })
 
   it('leaves the writes, session and lock of another service alone', async () => {
