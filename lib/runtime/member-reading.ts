@@ -43,6 +43,7 @@ export function readingOf(member: ReadMember, members: readonly MemberInfo[], me
     callsOutstanding: sessions.outstandingCalls,
     sessions: sessions.sessionCount,
     sessionsLost: metrics.sessionsLost,
+    deadLettersRemoved: state.deciders.jobs.removedDeadLetters,
     znodes: state.tree.nodeCount,
     dataBytes: state.tree.dataBytes,
     watches: sessions.watchCount,

@@ -66,7 +66,7 @@ export class Reporter {
     const member = this.#member
     if (member === undefined) return
     const { written, isVolatile, damage } = member
-    const { leaderChanges, sessionsLost, stalledSeconds } = member.read()
+    const { leaderChanges, sessionsLost, stalledSeconds, deadLettersRemoved } = member.read()
     const view = memberViewOf(process.pid, member, this.#members)
     this.#channel.send({
       ...view,
@@ -77,7 +77,7 @@ export class Reporter {
         written,
         isVolatile,
         damage: damage && { message: damage.message },
-        reading: { leaderChanges, sessionsLost, stalledSeconds },
+        reading: { leaderChanges, sessionsLost, stalledSeconds, deadLettersRemoved },
         durations: this.#durations.splice(0),
       },
     } satisfies MemberView)

@@ -201,24 +201,76 @@ describe('embedded-coord jobs', () => {
     })
 
   it('exports metrics for job counts, worker counts and the age of the oldest job', async () => {
-    const registered = new Map<string, { get(): { values: { value: number; labels: object }[] } }>()
+    const registered = new Map<string, { get(): Promise<{ values: { value: number; labels: object }[] }> }>()
     const registry = {
       registerMetric: (metric: never) => registered.set((metric as { name: string }).name, metric),
       getSingleMetric: (name: string) => registered.get(name),
     }
     observe(coord, registry)
     await fail()
-    const valuesOf = (name: string) => registered.get(`embedded_coord_${name}`)?.get().values ?? []
-    // The metrics report the last sample, so wait for a fresh sample.
-    while (valuesOf('jobs')[2]?.value !== 2) await new Promise((resolve) => setTimeout(resolve, 10))
+    const valuesOf = async (name: string) => (await registered.get(`embedded_coord_${name}`)?.get())?.values ?? []
     const labels = { member: 'one', jobs: 'mails' }
-    assert.deepEqual(valuesOf('jobs'), [
+    assert.deepEqual(await valuesOf('jobs'), [
       { value: 1, labels: { ...labels, state: 'waiting' } },
       { value: 0, labels: { ...labels, state: 'running' } },
       { value: 2, labels: { ...labels, state: 'failed' } },
     ])
-    assert.deepEqual(valuesOf('jobs_workers'), [{ value: 0, labels }])
-    const [oldest] = valuesOf('jobs_oldest_seconds')
-    assert.ok((oldest?.value ?? -1) >= 0 && (oldest?.value ?? 99) < 60)
+    assert.deepEqual(await valuesOf('jobs_workers'), [{ value: 0, labels }])
+    const [oldest] = await valuesOf('jobs_oldest_seconds')
+    assert.ok((oldest?.value ?? -1) > 0 && (oldest?.value ?? 99) < 60)
+  })
+
+  for (const route of ['--peers', '--url'])
+    it(`lists, limits, pauses, retries and cancels one group, with ${route}`, async () => {
+      await using server = await serveClients(coord, { port: 0 })
+      const run = async (...words: readonly string[]): Promise<string> => {
+        const { code, out, error } = await (route === '--url'
+          ? cli(['jobs', 'hooks', ...words, '--url', server.address], { COORD_PEERS: undefined })
+          : cli(['jobs', 'hooks', ...words]))
+        return `${code} ${out}${error}`
+      }
+      const hooks = coord.jobs('hooks')
+      const worker = await hooks.work(() => Promise.reject(new Error('status 500')), { attempts: 1 })
+      worker.on('failed', () => {})
+      for (const group of ['shop', 'bank'])
+        for (const id of [`${group}-1`, `${group}-2`]) await hooks.submit(1, { id, group, orderKey: 'a' })
+      await until('both groups are blocked', async () => (await hooks.counts()).failed === 2)
+      const listed = await run('--group', 'shop')
+      assert.match(listed, /shop-2 .*it waits for job shop-1, which has the same orderKey/)
+      assert.doesNotMatch(listed, /bank/)
+      assert.match(await run('limit', '--rate-per-group', '10/s', '--size-max-per-group', '5'), /^0 /)
+      assert.match(await run('limit', '--size-max-per-group', 'none'), /^0 hooks now has ratePerGroup 10 per 1 s\n$/)
+      assert.match(await run('limit', '--group', 'shop', '--rate', '100/5m'), /^0 /)
+      assert.deepEqual(await hooks.group('shop').limits(), { rate: { limit: 100, perMs: 300_000 } })
+      assert.match(
+        await run('pause', '--group', 'shop', '--reason', 'outage'),
+        /^0 paused the group shop.*resume --group shop/,
+      )
+      assert.match(await run('pause', '--group', 'shop'), /^0 .*already paused/)
+      assert.match(await run('retry', '--group', 'shop'), /^0 resubmitted: 1/)
+      assert.match(await run('shop-1'), /waiting: its group shop is paused/)
+      assert.match(await run('--groups'), /bank +1 +0 +1 *\nshop +2 +0 +0 +rate 100 per 300 s +paused.*outage/)
+      assert.match(await run('cancel', '--group', 'bnak'), /^3 /)
+      for (const words of [
+        ['cancel'],
+        ['retry', '--group', 'shop', '--error', 'x'],
+        ['limit'],
+        ['limit', '--rate', '10'],
+        ['pause', '--group', ''],
+      ])
+        assert.match(await run(...words), /^64 /, words.join(' '))
+      assert.match(await run('cancel', '--group', 'bank'), /^0 cancelled: 2/)
+      assert.deepEqual(await hooks.counts(), { waiting: 2, running: 0, failed: 0 })
+      assert.match(await run('resume', '--group', 'shop'), /^0 resumed/)
+    })
+
+  it('shows a job as ended while only its id is kept', async () => {
+    const hooks = coord.jobs('hooks')
+    await hooks.work(() => {})
+    const job = await hooks.submit(1, { id: 'event', idKeptMs: 3_600_000, keptMs: 1 })
+    await until('its result has expired', async () => (await job.status()) === undefined)
+    assert.match((await cli(['jobs', 'hooks', 'event'])).out, /^state: +ended/)
+    assert.equal((await cli(['jobs', 'hooks', 'cancel', 'event'])).code, 1)
+    assert.equal((await cli(['jobs', 'hooks', 'other'])).code, 3)
   })
 })

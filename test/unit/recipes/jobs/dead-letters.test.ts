@@ -35,6 +35,7 @@ describe('a dead letter', () => {
     await ensemble.skip(day)
     await queue.ran()
     assert.equal(await failedIds(hooks), 'a,b,c,d,e,f,g,h,i,j,ordered')
+    assert.equal(queue.coord.measurements.read().deadLettersRemoved, 3)
   })
 
   it('makes room for the backlog of another queue once it is a week old', async () => {

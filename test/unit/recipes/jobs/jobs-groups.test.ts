@@ -229,6 +229,21 @@ describe('a group of jobs', () => {
     )
   })
 
+  it('does not count for the age of the oldest job while it or its queue is paused', async () => {
+    await using queue = await openHooks()
+    const { hooks, ensemble, coord } = queue
+    const readAge = async (): Promise<number> => {
+      await coord.measurements.refresh?.()
+      return Math.round(coord.measurements.read().jobs[0]?.oldestSeconds ?? -1)
+    }
+    for (const group of ['shop', 'bank']) await hooks.submit('x', { group }).then(() => ensemble.advance(10_000))
+    assert.equal(await readAge(), 20)
+    await hooks.group('shop').pause()
+    assert.equal(await readAge(), 10)
+    await hooks.pause()
+    assert.equal(await readAge(), 0)
+  })
+
   it('starts none of its ordered jobs while it is being cancelled', async () => {
     await using queue = await openHooks()
     await queue.work()
