@@ -218,7 +218,12 @@ class Walk {
   #checkIndex(): void {
     const [items, failed] = [this.#nodesIn('items'), this.#nodesIn('failed')]
     const [own, ...others] = [this.#state, ...this.#others].map(({ tree, deciders, clockMs }) => {
-      const reader = new IndexReader(tree, deciders.jobs.indexOf(tree, root, clockMs), clockMs, () => true)
+      const reader = new IndexReader(
+        tree,
+        deciders.jobs.indexFor(tree, { path: root, view: 'groups' }, clockMs),
+        clockMs,
+        () => true,
+      )
       const read = (view: 'items' | 'failed' | 'groups', ...names: string[]) =>
         reader.read({ type: 'getJobIndex', path: root, view, names })?.entries
       return { nodes: groups.map((group) => [read('items', group), read('failed', group)]), groups: read('groups') }
@@ -261,7 +266,7 @@ class Walk {
     for (const [index, { outcome }] of added.entries()) {
       const { group } = recordOf(add[index]?.data)
       const sizeMax = group === undefined ? undefined : this.#limitsOf('limits', group).sizeMax
-      if (sizeMax === undefined || outcome === 'known') continue
+      if (sizeMax === undefined || (outcome !== 'new' && outcome !== 'full')) continue
       const { length } = [...this.#nodesIn('items'), ...this.#nodesIn('failed')].filter((job) => job.group === group)
       if (outcome === 'full') this.reached.add('a full group')
       else assert.ok(length <= sizeMax, `the group ${group} has ${length} jobs`)

@@ -1,0 +1,76 @@
+/** Order keys and limits with workers that do not know them: those of the last release, and those behind the gateway. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { serveClients } from '../../../adapters/clients/index.ts'
+import * as zooKeeper from '../../../adapters/zookeeper/index.ts'
+import { type Client, type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { installed, lastRelease, releasedWithClients } from '../../released/build.ts'
+import { until } from '../../support/until.ts'
+
+const options = { valueEncoding: 'json', sessionTimeoutMs: 30_000 } as const
+
+type Connect = (coord: Coord<unknown>) => Promise<readonly [server: AsyncDisposable, client: Client<unknown>]>
+
+async function throughGateway(coord: Coord<unknown>, { connectZooKeeper }: typeof zooKeeper): ReturnType<Connect> {
+  const gateway = await zooKeeper.serveZooKeeper(coord, { port: 0 })
+  return [gateway, await connectZooKeeper(`127.0.0.1:${gateway.port}`, options)]
+}
+
+const workers: Readonly<Record<string, Connect>> = {
+  'a remote client of the last release': async (coord) => {
+    const server = await serveClients(coord, { port: 0 })
+    return [server, await (await releasedWithClients(lastRelease)).connect(server.address, options)]
+  },
+  'behind the gateway': (coord) => throughGateway(coord, zooKeeper),
+  'of the last release behind the gateway': async (coord) =>
+    throughGateway(
+      coord,
+      await import(pathToFileURL(join(installed(lastRelease), 'dist/adapters/zookeeper/index.js')).href),
+    ),
+}
+
+describe('ordered jobs', () => {
+  for (const [kind, connect] of Object.entries(workers))
+    it(`keep their order, and their dead letter does not expire, with a worker that is ${kind}`, async () => {
+      await using coord = await joinEnsemble({ ...options })
+      const connected = await connect(coord)
+      await using _server = connected[0]
+      await using client = connected[1]
+      const ran: string[] = []
+      const worker = await client.jobs<string>('hooks').work(
+        (value, run) => {
+          ran.push(value)
+          run.retryInMs = run.failures === 0 ? 200 : Number.POSITIVE_INFINITY
+          if (value === 'wrong') throw new Error('status 400')
+        },
+        // Behind the gateway, the last release cannot confirm the start of a last attempt.
+        { capacity: 3, attempts: kind.startsWith('of the last release') ? 3 : 2 },
+      )
+      worker.on('failed', () => {})
+      const hooks = coord.jobs<string>('hooks')
+      // A worker behind the gateway has now become the master.
+      await (await hooks.submit('plain')).result()
+      for (const id of ['wrong', 'paid', 'shipped']) await hooks.submit(id, { id, orderKey: 'order-7' })
+      await until('the first job has failed', async () => (await hooks.counts()).failed === 1)
+      assert.equal((await coord.getMode('/jobs/hooks/failed/wrong')).mode, 'persistent')
+      await hooks.job('wrong').retry({ value: 'created' })
+      await hooks.job('shipped').result()
+      assert.equal(ran.join(), 'plain,wrong,wrong,created,paid,shipped')
+    })
+
+  it('are not started by an elected master, in a queue that has no dispatcher', async () => {
+    await using coord = await joinEnsemble({ ...options })
+    const connected = await throughGateway(coord, zooKeeper)
+    await using _server = connected[0]
+    await using client = connected[1]
+    const raw = coord.namespace('/', { valueEncoding: 'utf8' })
+    await raw.create('/jobs/hooks/items/copied', '{"orderKey":"a","hasValue":true}\n"copied"', { parents: true })
+    const ran: string[] = []
+    const hooks = client.jobs<string>('hooks')
+    await hooks.work((value) => ran.push(value))
+    await (await hooks.submit('plain')).result()
+    assert.deepEqual(ran, ['plain'])
+    await assert.rejects(hooks.submit('x', { orderKey: 'a' }), { code: 'COORD_UNIMPLEMENTED', message: /ZooKeeper/ })
+  })
+})
