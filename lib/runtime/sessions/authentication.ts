@@ -51,6 +51,8 @@ function digestOfCredentials(credentials: string): string {
 /**
  * Computes the id for an ACL entry of the `scrypt` scheme: `user:` followed by the scrypt hash of the password, salted
  * with the user name.
+ *
+ * The scheme is not available in FIPS mode.
  * @throws `TypeError` if `user` contains a colon, or `password` is blank.
  */
 export async function scryptId(user: string, password: string): Promise<string> {

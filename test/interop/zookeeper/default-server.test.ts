@@ -54,7 +54,7 @@ describe('the recipes on Apache ZooKeeper', () => {
 
     it('run the example of the manual', async () => {
       const printed: string[] = []
-      const code = snippetOf(page, 'Connecting').replaceAll(/[\d.]+:2181/g, `127.0.0.1:${server.port}`)
+      const code = snippetOf(page, 'Running on Apache ZooKeeper').replaceAll(/[\d.]+:2181/g, `127.0.0.1:${server.port}`)
       await runSnippet(code, { console: { log: (line: string) => printed.push(line) } })
       assert.deepEqual(printed, ['this process holds the lock'])
     })
