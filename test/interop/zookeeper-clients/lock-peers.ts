@@ -38,7 +38,7 @@ export class LockPeer implements AsyncDisposable {
 }
 
 export function startCurator(port: number): LockPeer {
-  const client = snippetOf('docs/guides/zookeeper-gateway.md', 'Connecting Curator')
+  const client = snippetOf('docs/guides/zookeeper.md', 'Connecting Curator')
   const source = `
 import org.apache.curator.framework.*;
 import org.apache.curator.framework.recipes.locks.*;
@@ -47,7 +47,7 @@ import org.apache.curator.retry.*;
 public class Peer {
   public static void main(String[] args) throws Exception {
     ${client.replaceAll(/[\d.]+:2181/g, `127.0.0.1:${port}`)}
-    ${snippetOf('docs/guides/zookeeper-gateway.md', 'Sharing a lock with Curator')}
+    ${snippetOf('docs/guides/zookeeper.md', 'Sharing a lock with Curator')}
     for (var input = new java.util.Scanner(System.in); input.hasNext(); ) {
       boolean result = true;
       switch (input.next()) {
@@ -83,7 +83,7 @@ from kazoo.client import KazooClient
 
 client = KazooClient("127.0.0.1:${port}/app")
 client.start()
-${snippetOf('docs/guides/zookeeper-gateway.md', 'Sharing a lock with kazoo').replace('WriteLock', kind)}
+${snippetOf('docs/guides/zookeeper.md', 'Sharing a lock with kazoo').replace('WriteLock', kind)}
 def add():
     with lock:
         before = int(client.get("/sum")[0])

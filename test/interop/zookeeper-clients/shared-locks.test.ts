@@ -76,7 +76,7 @@ describe('a lock that is shared with another library', () => {
   })
 
   it('stays usable for kazoo after idle locks have been deleted', async () => {
-    await runSnippet(snippetOf('docs/guides/zookeeper-gateway.md', 'Sharing a lock with kazoo', 1), { coord })
+    await runSnippet(snippetOf('docs/guides/zookeeper.md', 'Sharing a lock with kazoo', 1), { coord })
     await coord.withLock(path, () => {})
     await using peer = startKazoo(port)
     await overlaps(peer)

@@ -8,7 +8,7 @@ import { runSnippet } from '../../repo/docs/run-snippet.ts'
 import { until } from '../../support/until.ts'
 import { longSessionMs, startZooKeeper, type ZooKeeperServer } from './server.ts'
 
-const page = 'docs/guides/zookeeper-backend.md'
+const page = 'docs/guides/zookeeper.md'
 const setting = /extendedTypesEnabled/
 const wait = { timeoutMs: 30_000 }
 const bounce = (): Promise<never> => Promise.reject(new Error('bounced'))

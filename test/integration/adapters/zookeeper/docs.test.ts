@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs'
 import { defaultGatewayLimits } from '../../../../adapters/zookeeper/index.ts'
 import { deviations } from '../../../interop/zookeeper/deviations.ts'
 
-describe('docs/guides/zookeeper-gateway.md', () => {
+describe('docs/guides/zookeeper.md', () => {
   it('lists every gateway limit with its default', () => {
-    const page = readFileSync('docs/guides/zookeeper-gateway.md', 'utf8')
+    const page = readFileSync('docs/guides/zookeeper.md', 'utf8')
     const rows = new Map([...page.matchAll(/^\| `(\w+)` +\| ([\d,]+) +\|/gm)].map(([, name, value]) => [name, value]))
     assert.deepEqual(Object.fromEntries([...rows].map(([name, value]) => [name, Number(value?.replaceAll(',', ''))])), {
       ...defaultGatewayLimits,
