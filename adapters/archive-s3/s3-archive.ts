@@ -39,6 +39,10 @@ export interface S3Location {
 
 /**
  * Creates an `Archive` that is stored below `<prefix>/`. No lifecycle rule may expire or move these objects.
+ *
+ * In a versioned bucket, expire the noncurrent versions and the delete markers, which slow down listings. For a store
+ * other than AWS, create the client with `requestChecksumCalculation: 'WHEN_REQUIRED'`, because some stores reject the
+ * SDK's checksum headers.
  * @throws `TypeError` if an argument is invalid.
  * @example
  * const archive = s3Archive(new S3({ region }), { bucket: 'shop', prefix: 'coord/orders' })

@@ -77,6 +77,10 @@ export interface Diagnostics {
   /**
    * Published when a write completes on a session that this member hosts. Subscribe to this channel to build an audit
    * trail.
+   *
+   * Calls that a recipe batches, such as job submissions, share a record. For a key-value store, a job queue or a rate
+   * limit, a record has the recipe's path, but neither the key or job nor the kind of write. The ephemeral nodes of an
+   * expired session appear only on the `embedded-coord:expiry` channel.
    */
   'embedded-coord:write': AuditRecord & { readonly member: DiagnosticSource }
   /**

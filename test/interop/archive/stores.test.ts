@@ -243,7 +243,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
     requireStore(this, 'kubernetes')
     await using server = await ApiServer.create()
     const location = JSON.stringify({ server: server.url, account: await server.deployExample('shop') })
-    const code = relocate(snippetOf('docs/operations/archive.md', '# The archive'), {
+    const code = relocate(snippetOf('docs/operations/bootstrap-lease.md', 'The archive'), {
       7400: 0,
       "kubernetesLease('orders'": `kubernetesLease('orders', ${location}`,
     })
