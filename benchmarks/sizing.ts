@@ -1,7 +1,7 @@
 /**
  * `node --import tsx benchmarks/sizing.ts` measures the memory and the checkpoint size per entry, and compares them with
  * the estimates that the budgets use. Each cell has the measurement for report/page-text.ts, and in parentheses the
- * estimate for docs/operations/sizing.md.
+ * estimate for docs/operations/memory.md.
  */
 import { execFileSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -8,7 +8,7 @@ import { requireStore } from './programs.ts'
 
 const page = 'docs/operations/bootstrap-lease.md'
 const onPostgres = 'On ECS, a PaaS or any other platform with PostgreSQL'
-const archiveBlock = (index: number): string => snippetOf('docs/operations/archive.md', 'Choose a store', index)
+const archiveBlock = (index: number): string => snippetOf('docs/operations/bootstrap-lease.md', 'Choose a store', index)
 const postgresProgram = (): string => relocate(snippetOf(page, onPostgres), { 7400: 0, '0.0.0.0': '127.0.0.1' })
 
 describe('the manual’s programs for replicas', () => {

@@ -7,7 +7,7 @@ import { root, textOf } from './pages.ts'
 for (const [page, count] of [
   ['docs/guides/frameworks.md', 2],
   ['docs/operations/production.md', 2],
-  ['docs/operations/docker-compose.md', 1],
+  ['docs/operations/containers.md', 1],
   ['docs/operations/proxies.md', 1],
 ] as const)
   describe(page, () => {

@@ -1,4 +1,4 @@
-/** A service in real processes, on which a test runs the commands of docs/operations/erasing-data.md. */
+/** A service in real processes, on which a test runs the commands of docs/operations/storage.md. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { runCli, type Said } from '../../adapters/run-cli.ts'
 import { addressAt } from '../../sockets/fixture.ts'
 import type { AppOptions } from './app.ts'
 
-export const page = 'docs/operations/erasing-data.md'
+export const page = 'docs/operations/storage.md'
 export const backups = 'docs/operations/backups.md'
 
 const program = await built('test/integration/deployments/erasure/app.ts')
