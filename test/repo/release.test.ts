@@ -41,7 +41,7 @@ describe('the first installation command', () => {
 
 describe('CHANGELOG.md', () => {
   it('has one section for the version in package.json and for each release, newest first', () => {
-    const text = ['CHANGELOG.md', 'docs/changelog-earlier.md'].map((file) => readFileSync(file, 'utf8')).join('')
+    const text = readFileSync('CHANGELOG.md', 'utf8')
     const headings = [...text.matchAll(/^## (.*)$/gm)].map(([, heading]) => heading)
     assert.deepEqual(headings, [...new Set([...releases, version])].reverse())
   })
