@@ -1,4 +1,4 @@
-/** `engines`, the runtime matrix and docs/reference/platforms.md must describe the same runtimes. */
+/** `engines`, the runtime matrix and docs/reference/limits.md must describe the same runtimes. */
 import assert from 'node:assert/strict'
 import { textOf } from '../../repo/docs/pages.ts'
 import { allRuntimes } from './runtimes.ts'
@@ -21,8 +21,8 @@ describe('the runtime matrix', () => {
     assert.deepEqual([admits(21, 7), admits(22, 1), admits(22, 2)], [false, false, true])
   })
 
-  it('is listed in docs/reference/platforms.md', () => {
-    const page = textOf('docs/reference/platforms.md')
+  it('is listed in docs/reference/limits.md', () => {
+    const page = textOf('docs/reference/limits.md')
     for (const { version } of allRuntimes) assert.ok(page.includes(version), version)
   })
 })
