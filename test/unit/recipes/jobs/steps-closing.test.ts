@@ -31,14 +31,14 @@ async function closeDuringWorkflow(size: 1 | 3, backoffMs: number | undefined, f
 }
 
 describe('closing the only member, which has no storage @slow', () => {
-  for (const backoffMs of [0, 1, 1000, undefined])
+  for (const backoffMs of [0, 1, 1250, undefined])
     it(`finishes a workflow whose step has a backoff of ${backoffMs ?? 'the default'} ms`, async () => {
       const { steps, failed } = await closeDuringWorkflow(1, backoffMs)
       assert.deepEqual({ steps, failed }, { steps: ['book', 'book', 'mail'], failed: 1 })
     })
 
-  it('does not wait for a backoff of more than a second', async () => {
-    const { steps, closeMs } = await closeDuringWorkflow(1, 1100)
+  it('does not wait for a backoff of more than 1.25 s', async () => {
+    const { steps, closeMs } = await closeDuringWorkflow(1, 1350)
     assert.deepEqual(steps, ['book'])
     assert.ok(closeMs < 1000, `${closeMs} ms`)
   })
