@@ -6,6 +6,7 @@ import { serveClients } from '../../../adapters/clients/index.ts'
 import * as zooKeeper from '../../../adapters/zookeeper/index.ts'
 import { type Client, type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { installed, lastRelease, releasedWithClients } from '../../released/build.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
 
 const options = { valueEncoding: 'json', sessionTimeoutMs: 30_000 } as const
@@ -58,6 +59,33 @@ describe('ordered jobs', () => {
       await hooks.job('shipped').result()
       assert.equal(ran.join(), 'plain,wrong,wrong,created,paid,shipped')
     })
+
+  it('still run after the last release has restored their snapshot, which ignores their order and limits', async () => {
+    using folder = new TempFolder()
+    {
+      await using coord = await joinEnsemble({ ...options })
+      const hooks = coord.jobs<string>('hooks')
+      await hooks.setLimits({ ratePerGroup: { limit: 3, perMs: 3_600_000 } })
+      const worker = await hooks.work(() => Promise.reject(new Error('status 500')), { attempts: 1 })
+      worker.on('failed', () => {})
+      for (const own of [{ id: 'twice' }, { id: 'twice' }, { orderKey: 'a', id: 'first', idKeptMs: 3_600_000 }])
+        await assert.rejects((await hooks.submit('failed', { ...own, group: 'shop' })).result())
+      await hooks.group('shop').pause()
+      await hooks.submit('blocked', { id: 'second', group: 'shop', orderKey: 'a' })
+      await coord.exportSnapshot(folder.at('backup'))
+    }
+    const earlier = await releasedWithClients(lastRelease)
+    await using restored = await earlier.joinEnsemble({ ...options, restoreFrom: folder.at('backup') })
+    const hooks = restored.jobs<string, string>('hooks')
+    await hooks.work((value) => value)
+    assert.equal(await hooks.job('second').result(), 'blocked')
+    const deadLetters = await hooks.failed()
+    assert.equal(deadLetters.length, 3)
+    for (const { id } of deadLetters) {
+      await hooks.job(id).retry()
+      assert.equal(await hooks.job(id).result(), 'failed')
+    }
+  })
 
   it('are not started by an elected master, in a queue that has no dispatcher', async () => {
     await using coord = await joinEnsemble({ ...options })
