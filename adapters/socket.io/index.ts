@@ -87,6 +87,17 @@ const optionNames = namesOf<SocketIoAdapterOptions>({
  * - A server reports a gap if clients connect before `init()` resolves, or if another program publishes to the
  *   adapter's `path`.
  *
+ * Recovery fails if the client had received no event, its previous server crashed or had a gap, the new server has no
+ * quorum for 3 s, or the client's last event is older than that server's history. It also fails if `socketsJoin`,
+ * `socketsLeave` or `disconnectSockets` affected the socket after its last event. It does not replay volatile events,
+ * events with acknowledgements, or events sent with `io.local`.
+ *
+ * Payloads and `socket.data` are copied as JSON, even with a custom parser. A `Map` or `Set` becomes `{}`, and a
+ * `bigint` or a cycle fails the broadcast or `fetchSockets`.
+ *
+ * A broadcast on a parent namespace reaches only the child namespaces that exist on the sending server. The deprecated
+ * `allSockets` returns only local sockets, so use `fetchSockets`.
+ *
  * @param client - A coord or a client, with any value encoding.
  * @throws `TypeError` if `client` is neither, or if an option is unknown or has the wrong type.
  * @example

@@ -29,9 +29,9 @@ export const classGuides = new Map([
   ['Cache', ['guides/configuration.md', '.cache(']],
   ['TreeCache', ['guides/configuration.md', '.treeCache(']],
   ['Services', ['guides/service-discovery.md', '.services']],
-  ['Group', ['guides/groups.md', '.group(']],
-  ['Barrier', ['guides/barriers.md', '.barrier(']],
-  ['Counter', ['guides/counters.md', '.counter(']],
+  ['Group', ['guides/small-recipes.md', '.group(']],
+  ['Barrier', ['guides/small-recipes.md', '.barrier(']],
+  ['Counter', ['guides/small-recipes.md', '.counter(']],
   ['FileStorage', ['operations/storage.md', 'new FileStorage(']],
   ['TestEnsemble', ['guides/testing.md', 'createTestEnsemble(']],
 ])

@@ -45,9 +45,7 @@ describe('the manual’s examples for web frameworks', () => {
 
   for (const framework of ['Express', 'Fastify'])
     it(`share a session between two ${framework} applications behind a TLS proxy`, async () => {
-      const [imports, forExpress, forFastify] = snippetOf('docs/guides/http-sessions.md', '# HTTP sessions').split(
-        '\n\n',
-      )
+      const [imports, forExpress, forFastify] = snippetOf('docs/guides/key-value.md', 'HTTP sessions').split('\n\n')
       const isExpress = framework === 'Express'
       const headers = { cookie: '', 'x-forwarded-proto': 'https' }
       for (const visits of [1, 2]) {

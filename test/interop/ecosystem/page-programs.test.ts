@@ -38,7 +38,7 @@ describe('the manual’s programs for other products', () => {
 
   it('broadcast between two Socket.IO servers, which exit on SIGTERM', async () => {
     await using world = new World()
-    const code = relocate(snippetOf('docs/guides/socket-io.md', '# Socket.IO', 1), {
+    const code = relocate(snippetOf('docs/guides/topics.md', 'Socket.IO', 1), {
       'Number(process.env.PORT)': "Number(process.env.PORT), '127.0.0.1'",
     })
     const ports = await freePorts(2)

@@ -35,7 +35,7 @@ const manualSamples: Readonly<Record<string, { readonly code: string; readonly r
       ${relocate(snippetOf('docs/guides/frameworks.md', 'Express'), { 'listen(port)': `listen(${loopback})` })}`,
   },
   'Socket.IO server': {
-    code: relocate(snippetOf('docs/guides/socket-io.md', '# Socket.IO', 1), { 'Number(process.env.PORT)': loopback }),
+    code: relocate(snippetOf('docs/guides/topics.md', 'Socket.IO', 1), { 'Number(process.env.PORT)': loopback }),
     request: ['GET', '/socket.io/?EIO=4&transport=polling'],
   },
 }

@@ -14,12 +14,12 @@ const blockOf = (guide: string, heading: string): string => snippetOf(`docs/guid
 describe('the guides', function () {
   this.timeout(900_000)
   const project = new Project()
-  const service = blockOf('single-executables', 'The service')
+  const service = blockOf('frameworks', 'The service')
 
   /** Builds an executable, and returns its directory, in which no package can be resolved. */
   async function build(runtime: string, source: string): Promise<string> {
     writeFileSync(join(project.folder, 'service.mjs'), source)
-    const commands = blockOf('single-executables', `Building with ${runtime === 'bun' ? 'Bun' : 'Node.js'}`)
+    const commands = blockOf('frameworks', `Building with ${runtime === 'bun' ? 'Bun' : 'Node.js'}`)
     await project.run(['sh', '-ec', commands], { PATH: `${dirname(newestBinary(runtime))}:${process.env['PATH']}` })
     const directory = project.isolatedDirectory()
     copyFileSync(join(project.folder, 'service'), join(directory, 'service'))
@@ -38,7 +38,7 @@ describe('the guides', function () {
         const numbers = await Promise.all(copies.map(({ printed }) => printed(/^start number (\d+)$/m)))
         assert.equal(numbers.sort().join(), expected)
         const inDirectory = (script: string) => project.run(['env', '--chdir', directory, peers, 'sh', '-ec', script])
-        assert.match(await inDirectory(blockOf('single-executables', 'The command-line tool')), /^quorum available/)
+        assert.match(await inDirectory(blockOf('frameworks', 'The command-line tool')), /^quorum available/)
         const locked = './service coord lock /deploys --peers $PEERS -- sh -c "echo locked; exit 7" || echo $?'
         assert.match(await inDirectory(`rm backup.snapshot; ${locked}`), /^locked\n7$/m)
         await Promise.all(copies.map(({ child }) => stop(child, 'SIGKILL')))
@@ -47,7 +47,10 @@ describe('the guides', function () {
 
   it('are cited by the error for `thread` in a Node.js executable', async () => {
     const source = "import { joinEnsemble } from 'embedded-coord'\njoinEnsemble({ thread: true }).catch(console.log)"
-    assert.match(await project.run([join(await build('node-24', source), 'service')]), /single-executables\.md/)
+    assert.match(
+      await project.run([join(await build('node-24', source), 'service')]),
+      /frameworks\.md#single-executables/,
+    )
   })
 
   it('keep a member in a sublevel of the application’s database', async () => {

@@ -7,7 +7,7 @@ import { root, textOf } from './pages.ts'
 /** For each printed link, the passages that its messages send the reader to. */
 const answers: Readonly<Record<string, readonly RegExp[]>> = {
   'docs/guides/adapters.md': [/runCli\(.*transport: .*storage: /s],
-  'docs/guides/single-executables.md': [/`thread`.*`joinEnsemble` rejects/],
+  'docs/guides/frameworks.md#single-executables': [/`thread`.*`joinEnsemble` rejects/],
   'docs/guides/worker-thread.md': [/external package/, /bundle `.*\/worker\.js`/],
   'docs/operations/backups.md': [/new FileStorage\(.*\/store.*restoreFrom/, /^#+ Restore replicas$/m],
   'docs/operations/upgrading.md': [/^#+ Rolling back$/m, /snapshot .* --store /],

@@ -1,37 +1,42 @@
 /**
- * Checks the recipes' pages against api/current.txt. Every function, method, property and event must be in the first
- * column of its page's tables of members. Every field of an option or a result must appear in code on that page.
+ * Checks the recipes' pages against api/current.txt. A page shows each of its recipe's functions, and names no member
+ * that does not exist. If it has tables of members, their first column lists every function, method, property and
+ * event, and every field of an option or a result appears in code on that page.
  */
 import assert from 'node:assert/strict'
 import { textOf } from './pages.ts'
 
 interface Recipe {
+  /** The page in docs/guides, unless it has the recipe's name. */
+  readonly page?: string
   /** The exported functions. Most are also methods of `coord`. */
   readonly functions?: string
   /** The types with methods, each with the variable name that the table uses for it. */
   readonly handles?: Readonly<Record<string, string>>
-  /** Members of another page's handles that this table describes too. */
-  readonly shared?: string
   /** The types of options and results. */
   readonly data?: string
 }
 
-/** The recipes by their page in docs/guides. Lists are separated by spaces. */
+/** The recipes by their name. Lists are separated by spaces. */
 const recipes: Readonly<Record<string, Recipe>> = {
-  barriers: { functions: 'barrier doubleBarrier', handles: { Barrier: 'barrier', DoubleBarrier: 'part' } },
+  barriers: {
+    page: 'small-recipes',
+    functions: 'barrier doubleBarrier',
+    handles: { Barrier: 'barrier', DoubleBarrier: 'part' },
+  },
   configuration: {
     functions: 'cache treeCache',
     handles: { Cache: 'cache', TreeCache: 'tree' },
     data: 'CacheChange CacheOptions PublishOptions Revision RollOutAudience',
   },
   counters: {
+    page: 'small-recipes',
     functions: 'counter names',
     handles: { Counter: 'counter', Names: 'names', WatchedName: 'view', Ids: 'ids' },
     data: 'CounterGetOptions IdsOptions RebindOptions ResolveOptions',
   },
   'durable-steps': {
     handles: { Step: 'step' },
-    shared: 'run.step run.sleep run.waitFor run.child job.send job.steps',
     data: 'ChildJobOptions RetryJobOptions StepOptions StepStatus WaitForOptions',
   },
   'fencing-tokens': {
@@ -40,6 +45,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
     data: 'SqlGuard',
   },
   groups: {
+    page: 'small-recipes',
     functions: 'group',
     handles: { Group: 'group', GroupView: 'view', GroupMembership: 'membership' },
     data: 'GroupMember JoinGroupOptions WaitOptions',
@@ -79,7 +85,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
     handles: { RateLimit: 'limiter' },
     data: 'RateLimitAnswer RateLimitOptions RateLimitStatus UseOptions',
   },
-  'run-once': { functions: 'runOnce', data: 'RunOnceOptions' },
+  'run-once': { page: 'small-recipes', functions: 'runOnce', data: 'RunOnceOptions' },
   schedules: {
     functions: 'schedule claim',
     handles: { Schedule: 'schedule', Firing: 'firing' },
@@ -104,6 +110,8 @@ const recipes: Readonly<Record<string, Recipe>> = {
 
 /** Types that only describe an argument that is documented elsewhere. */
 const argumentTypes = ['AnyRecipeTarget', 'RecipeTarget', 'ChildJobQueue', 'HandleOptions']
+/** Exports that only list the values of an option, or name a header. */
+const constants = ['policyNames', 'strategyNames', 'fenceHeader']
 /** timeouts.md documents `signal` for all recipes. */
 const commonFields = ['signal']
 
@@ -135,8 +143,28 @@ function documentedIn(page: string): string[] {
 }
 
 describe('the pages of the recipes', () => {
-  for (const [name, { functions, handles = {}, shared, data }] of Object.entries(recipes)) {
-    const page = textOf(`docs/guides/${name}.md`)
+  for (const [name, { page: file = name, functions, handles = {}, data }] of Object.entries(recipes)) {
+    const page = textOf(`docs/guides/${file}.md`)
+
+    it(`show every function of ${name}`, () => {
+      const missing = wordsOf(functions).filter((word) => !new RegExp(String.raw`[.\`{ ]${word}[.(\`]`).test(page))
+      assert.deepEqual(
+        missing.filter((word) => !constants.includes(word)),
+        [],
+      )
+    })
+
+    if (documentedIn(page).length === 0) {
+      it(`name only existing members of ${name}`, () => {
+        const unknown = Object.entries(handles).flatMap(([type, receiver]) => {
+          assert.notDeepEqual(membersOf(type), [], `${type} is not in the API report`)
+          const named = matchesOf(page, new RegExp(`\`${receiver}\\.(\\w+)`, 'g'))
+          return named.filter((member) => !membersOf(type).includes(member)).map((member) => `${receiver}.${member}`)
+        })
+        assert.deepEqual(unknown, [])
+      })
+      continue
+    }
 
     it(`list exactly the recipe's members in the table of ${name}.md`, () => {
       const members = Object.entries(handles).flatMap(([type, receiver]) => {
@@ -144,7 +172,7 @@ describe('the pages of the recipes', () => {
         const events = eventTypesOf(type).flatMap(membersOf)
         return [...membersOf(type).map((member) => `${receiver}.${member}`), ...events.map((event) => `event ${event}`)]
       })
-      assert.deepEqual(new Set(documentedIn(page)), new Set([...wordsOf(functions), ...wordsOf(shared), ...members]))
+      assert.deepEqual(new Set(documentedIn(page)), new Set([...wordsOf(functions), ...members]))
     })
 
     it(`name every field of the options and results in ${name}.md`, () => {

@@ -175,7 +175,7 @@ describe('the consumer of queues.md @slow', () => {
   })
 })
 
-describe('the compensation of workflow-patterns.md', () => {
+describe('the compensation of durable-steps.md', () => {
   it('cancels the car while the service of the hotel is down @slow', async () => {
     await using app = await Application.open()
     const calls: string[] = []
@@ -183,11 +183,7 @@ describe('the compensation of workflow-patterns.md', () => {
       if (what === 'hotel') throw new Error('the service is down')
       calls.push(action)
     }
-    const code = between(
-      snippetOf('docs/guides/workflow-patterns.md', 'Compensation'),
-      'await trips.work',
-      'console.log',
-    )
+    const code = between(snippetOf('docs/guides/durable-steps.md', 'Compensation'), 'await trips.work', 'console.log')
     const trips = app.coord.jobs('trips')
     const scope = { trips, book: serviceOf('book'), cancel: serviceOf('cancel') }
     await app.ensemble.until(
@@ -202,11 +198,7 @@ describe('the compensation of workflow-patterns.md', () => {
     await using app = await Application.open()
     const [first, second, third] = app.ensemble.coords
     const booked = new Set<string>()
-    const code = between(
-      snippetOf('docs/guides/workflow-patterns.md', 'Compensation'),
-      'await trips.work',
-      'console.log',
-    )
+    const code = between(snippetOf('docs/guides/durable-steps.md', 'Compensation'), 'await trips.work', 'console.log')
     const work = (coord: Coord<unknown>): Promise<void> =>
       app.run(code, {
         trips: coord.jobs('trips'),

@@ -20,7 +20,7 @@ export const exceptions = {
     'rate-limits',
     'A call that an outage or `close()` interrupts may have used up a permit, although it rejects or times out.',
   ],
-  closedParticipant: ['barriers', 'Leaves without waiting for the others.'],
+  closedParticipant: ['lib/recipes/barriers/double-barrier.ts', 'Leaves without waiting for the other participants.'],
   abortedFiring: ['schedules', 'A firing can start with an aborted signal'],
 } as const
 
