@@ -32,7 +32,7 @@ try {
   await untilOrdered(acknowledged.size + 20)
   await stopOrdering()
   await verify()
-  console.log('\nThe code is in examples/microservices, and the guide is docs/guides/microservices.md.')
+  console.log('\nThe code is in examples/microservices, and the guide is docs/guides/service-discovery.md.')
 } catch (error) {
   console.error(error instanceof Error ? `\n${error.message}` : error)
   for (const { name, output } of fleet.processes) if (output !== '') console.error(`\n${name} wrote:\n${output}`)

@@ -134,7 +134,7 @@ describe('a deployed build', function () {
     it('connects from Vercel’s edge runtime, which has no MessageChannel', async () => {
       await using coord = await joinEnsemble()
       const { address } = await serveClients(coord, { port: 0, authenticate: () => ({ access: 'write' }) })
-      write('edge.js', snippetOf('docs/guides/serverless.md', 'Cloudflare Workers'))
+      write('edge.js', snippetOf('docs/guides/remote-clients.md', 'Cloudflare Workers'))
       const output = await evaluate(
         'node-24',
         `import { EdgeRuntime } from 'edge-runtime'
