@@ -103,8 +103,8 @@ async function answer(
 ): Promise<void> {
   const query = new URLSearchParams(/\?(.*)$/s.exec(request.url ?? '')?.[1])
   const [change, method] = [query.get('do'), query.get('ask')]
-  const sendJson = (body: object, status = 200): Promise<void> =>
-    outbox.send(response, status, () => jsonAnswer(backend.clock, body))
+  const sendJson = (body: object, status: number, headers = {}): Promise<void> =>
+    outbox.send(response, status, async () => ({ ...(await jsonAnswer(backend.clock, body)), headers }))
   if (change !== null) {
     if (request.method !== 'POST') throw new HttpError(405, 'changes must be sent as POST requests')
     requireOwnPage(request)
@@ -127,7 +127,10 @@ async function answer(
   if (request.method !== 'GET' && request.method !== 'HEAD')
     throw new HttpError(405, 'only GET and HEAD are allowed for this URL')
   if (method === 'data') return outbox.send(response, 200, async () => dataAnswer(await dataOf(backend, query)))
-  if (method !== null) return sendJson(await handleQuery(backend, access, method, query))
+  if (method !== null) {
+    const { body, asOf } = await handleQuery(backend, access, method, query)
+    return sendJson(body, 200, { 'X-As-Of': asOf })
+  }
   const name = query.get('file') ?? 'page.html'
   const files = await pageFiles()
   const file = Object.hasOwn(files, name) ? files[name] : undefined

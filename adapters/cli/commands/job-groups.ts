@@ -1,6 +1,6 @@
 /** The commands `jobs NAME --groups` and `jobs NAME limit`, which list a queue's groups and change its limits. */
 
-import { limitsText } from '../../../lib/operator/job-groups.ts'
+import { limitsText } from '../../../lib/operator/run-text.ts'
 import type { JobGroupStatus } from '../../../lib/recipes/jobs/job-group.ts'
 import type { JobRate } from '../../../lib/recipes/jobs/job-limits.ts'
 import type { Flags, Invocation } from '../command.ts'

@@ -1,5 +1,6 @@
 /**
  * Hash-based routing. The URL fragment selects the view: `#jobs/mails` for a job queue, or `#/config/app` for a znode.
+ * Parameters after a `?` hold the search and the page, as in `#jobs/mails?search=ann&from=100`.
  */
 
 export interface Address {
@@ -9,6 +10,18 @@ export interface Address {
 }
 
 const encoded = (text: string): string => text.split('/').map(encodeURIComponent).join('/')
+
+/** A parameter that is undefined, empty or 0 is left out of the address. */
+export type Params = Readonly<Record<string, string | number | undefined>>
+
+export const paramsOf = (hash: string): URLSearchParams => new URLSearchParams(/\?(.*)$/s.exec(hash)?.[1])
+
+/** Returns a link with some of its parameters changed. */
+export function withParams(href: string, changes: Params): string {
+  const all = Object.entries({ ...Object.fromEntries(paramsOf(href)), ...changes })
+  const query = `${new URLSearchParams(all.flatMap(([name, value]): [string, string][] => (value ? [[name, `${value}`]] : [])))}`
+  return `${href.split('?')[0] || '#'}${query && '?'}${query}`
+}
 
 /** The link to a node in the tree view. */
 export const hrefOf = (path: string): string => `#${encoded(path)}`
@@ -34,7 +47,7 @@ export function jobIn(of: string): { readonly name: string; readonly id: string 
 }
 
 export function addressOf(hash: string): Address {
-  const [, view = '', of] = /^#?([^/]*)(?:\/(.*))?$/s.exec(hash) ?? []
+  const [, view = '', of] = /^#?([^/?]*)(?:\/([^?]*))?/.exec(hash) ?? []
   if (of === undefined) return { view, of }
   try {
     const text = decodeURIComponent(of)

@@ -22,10 +22,6 @@ export function notationsOf(bytes: Uint8Array): readonly Notation[] {
   return /[^\P{Cc}\t\n\r]/u.test(text) ? ['hex', 'text'] : ['text', 'hex']
 }
 
-/** Whether `set` may need `--raw` to do what the editor does, which is to replace JSON or CBOR with other data. */
-export const mayNeedRaw = (bytes: Uint8Array, notation: Notation): boolean =>
-  notation !== 'json' && notationsOf(bytes)[0] !== 'text'
-
 function isJson(text: string): boolean {
   try {
     // The value encodings skip a byte order mark too.
@@ -83,6 +79,9 @@ export function hexDump(bytes: Uint8Array): string {
   return lines.join('\n')
 }
 
+/** Removes the whitespace between the tokens of valid JSON. */
+export const compact = (json: string): string => json.match(jsonToken)?.join('') ?? ''
+
 /** Formats a value as the initial text of the editor. */
 export function editable(bytes: Uint8Array, notation: Notation): string {
   if (notation === 'hex') return hexOf(bytes).join(' ')
@@ -95,16 +94,20 @@ export function editable(bytes: Uint8Array, notation: Notation): string {
 }
 
 /**
- * Converts the editor's text to the `text` or `hex` field of a write request. Throws if the text is not valid in the
- * selected format (JSON or hex).
+ * Converts the editor's text to the `text` or `hex` field of a write request, in the layout of the `stored` value. Returns
+ * undefined for malformed hexadecimal.
  */
-export function entered(text: string, notation: Notation): { readonly text: string } | { readonly hex: string } {
-  if (notation === 'text') return { text }
-  if (notation === 'json') {
-    JSON.parse(text)
-    return { text }
+export function entered(
+  text: string,
+  notation: Notation,
+  stored: Uint8Array,
+): { readonly text: string } | { readonly hex: string } | undefined {
+  if (notation === 'hex') {
+    const hex = text.replace(/\s/g, '')
+    return /^(?:[\da-f]{2})*$/i.test(hex) ? { hex } : undefined
   }
-  const hex = text.replace(/\s/g, '')
-  if (!/^(?:[\da-f]{2})*$/i.test(hex)) throw new Error('enter bytes as pairs of hexadecimal digits, such as 6f 72')
-  return { hex }
+  const before = textIfUtf8(stored) ?? ''
+  if (notation === 'json' && isJson(text) && !before.includes('\n')) return { text: compact(text) }
+  // A text area turns every line break into a line feed.
+  return { text: before.includes('\r\n') && !/(?<!\r)\n/.test(before) ? text.replace(/\r?\n/g, '\r\n') : text }
 }

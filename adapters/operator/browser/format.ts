@@ -36,9 +36,9 @@ const date = (at: Date): string => `${at.getFullYear()}-${two(at.getMonth() + 1)
 export const sentence = (text: string): string =>
   text === '' ? '' : `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`
 
-/** Quotes an argument for a POSIX shell, if it contains special characters. */
-export const quoted = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+/** Warns that a change cancels the rollouts of these configurations. */
+export const rollOutText = (roots: readonly string[] = []): string =>
+  roots.length === 0 ? '' : `This also cancels the open rollout of ${roots.join(' and ')}, for all of its keys.`
 
 /**
  * Shortens the paths in a string by removing the random node names that recipes generate. For example, the path of a

@@ -3,8 +3,8 @@ import { type ComponentChild, render } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { PageOverview } from '../answers.ts'
 import { ActionDialog } from './action.ts'
-import { type Address, addressOf } from './address.ts'
-import { type Action, Context, type PageContext } from './context.ts'
+import { type Address, addressOf, type Params, paramsOf, withParams } from './address.ts'
+import { Context, type OpenAction, type PageContext } from './context.ts'
 import { Events } from './events.ts'
 import { useFocus } from './focus.ts'
 import { clock, duration, sentence } from './format.ts'
@@ -48,21 +48,34 @@ const groups: Readonly<Record<string, Views>> = {
 
 const views: Views = Object.assign({}, ...Object.values(groups))
 
-function useAddress(): Address {
+/** Returns the URL's fragment, and a function that changes its parameters. `onLeave` is called on every navigation. */
+function useHash(onLeave: () => void): readonly [hash: string, setParams: PageContext['setParams']] {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
-    const follow = (): void => setHash(location.hash)
+    const follow = (): void => {
+      onLeave()
+      setHash(location.hash)
+    }
     addEventListener('hashchange', follow)
     return () => removeEventListener('hashchange', follow)
   }, [])
-  return addressOf(hash)
+  const setParams = (changes: Params): void => {
+    history.replaceState(null, '', withParams(location.hash, changes))
+    setHash(location.hash)
+  }
+  return [hash, setParams]
 }
 
 function Page(): ComponentChild {
   const overview = usePolled<PageOverview>('overview', 1000)
-  const address = useAddress()
-  const [action, setAction] = useState<Action | undefined>(undefined)
+  const [open, setOpen] = useState<OpenAction | undefined>(undefined)
+  const close = (): void => setOpen(undefined)
+  const [hash, setParams] = useHash(close)
+  const [address, params] = [addressOf(hash), paramsOf(hash)]
   const { value, error, at: cameAt } = overview
+  const isStale = error !== undefined
+  const mayAct = value?.access === 'change' && isSecureContext
+  useEffect(close, [mayAct])
   // Count connection outages, and use the count to reset the event list. The member may have restarted during an
   // outage, which invalidates the accumulated events.
   const outages = useRef({ count: 0, isOut: false })
@@ -73,20 +86,24 @@ function Page(): ComponentChild {
   const main = useRef<HTMLElement>(null)
   const of = view === 'tree' ? '' : address.of
   useFocus(main, `${view} ${of}`)
+  const warning = isStale || value?.serving === false ? '⚠ ' : ''
+  document.title = `${warning}${title} · ${value?.name ?? 'embedded-coord'}`
+  // A denial unmounts every view, and with it all data that the views hold.
   if (value === undefined)
-    return html`<main><h1 class=${error === undefined ? 'soft' : 'bad'}>${error?.message ?? 'Loading…'}</h1></main>`
-  document.title = `${value.serving ? '' : '⚠ '}${title} · ${value.name}`
-  const act = value.access === 'change' && isSecureContext ? setAction : undefined
+    return html`<main class="alone"><h1 class=${isStale ? 'bad' : 'soft'}>${isStale ? sentence(error.message) : 'Loading…'}</h1></main>`
   const hasEvents = view === '' || view === 'events'
-  const key = `${view} ${of} ${hasEvents ? outages.current.count : ''}`
-  const context: PageContext = { overview: value, cameAt, isStale: error !== undefined, now: value.at, act }
+  // A view must not show the data of the previous group or job under the title of the next.
+  const key = JSON.stringify([view, of, params.get('group'), params.get('job'), hasEvents && outages.current.count])
+  const act = mayAct ? setOpen : undefined
+  const context: PageContext = { overview: value, cameAt, isStale, now: value.at, act, params, setParams }
   return html`<${Context.Provider} value=${context}>
     <${Navigation} overview=${overview} view=${view} />
-    <main ref=${main} tabindex="-1" aria-label=${title}>
-      ${view !== '' && !value.serving && html`<${Outage} overview=${value} />`}
+    <main ref=${main} tabindex="-1" aria-label=${title} class=${isStale ? 'stale' : undefined}>
+      ${isStale && view !== '' && html`<p class="banner bad">${value.name} does not respond. Showing its last known state, from ${clock(cameAt as number)}.</p>`}
+      ${!isStale && view !== '' && !value.serving && html`<${Outage} overview=${value} />`}
       <${Shown} key=${key} of=${address.of} />
     </main>
-    ${action !== undefined && html`<${ActionDialog} action=${action} onClose=${() => setAction(undefined)} />`}
+    ${open !== undefined && html`<${ActionDialog} open=${open} onClose=${close} />`}
   <//>`
 }
 

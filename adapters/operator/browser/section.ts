@@ -2,8 +2,8 @@
 import type { ComponentChild } from 'preact'
 import { processName } from '../../../lib/operator/process-name.ts'
 import type { ChangeView, ProcessView } from '../answers.ts'
-import { commandLine } from './action.ts'
 import { hrefOf } from './address.ts'
+import { type Command, commandLine } from './command.ts'
 import { count, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
 import { type Cells, type TableProps, table, written } from './table.ts'
@@ -12,7 +12,8 @@ interface SectionProps {
   readonly title: ComponentChild
   /** A short annotation after the title, such as a count. */
   readonly note?: ComponentChild
-  readonly command?: readonly string[] | undefined
+  /** The arguments of the equivalent CLI command, or the command with its flags. */
+  readonly command?: readonly string[] | Command | undefined
   readonly children?: ComponentChild
 }
 
@@ -45,17 +46,18 @@ export function Section({ title, note, command, children }: SectionProps): Compo
 
 /**
  * Renders a table with a heading. If there are no rows, renders the `none` placeholder text, or nothing if that is not
- * set.
+ * set. `children` follow the table.
  */
-export function listed<T>({ title, note, ...list }: TableProps<T> & SectionProps): ComponentChild {
+export function listed<T>({ title, note, children, ...list }: TableProps<T> & SectionProps): ComponentChild {
   if (list.rows.length === 0 && list.none === undefined) return undefined
-  return html`<${Section} title=${title} note=${note}>${table(list)}<//>`
+  return html`<${Section} title=${title} note=${note}>${table(list)}${children}<//>`
 }
 
 function Aside({ note, command }: Pick<SectionProps, 'note' | 'command'>): ComponentChild {
+  const line = command && commandLine('args' in command ? command : { args: command })
   return html`
     ${note !== undefined && html`<span class="soft">${note}</span>`}
-    ${command !== undefined && html`<code>${commandLine(command)}</code>`}
+    ${line !== undefined && html`<code>${line}</code>`}
   `
 }
 

@@ -1,5 +1,5 @@
 /** The page's HTTP client. All requests go to the page's own URL, and the query string selects the operation. */
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 
 /** An error response from the server, with its HTTP status, error code and message. */
 export class ServerError extends Error {
@@ -21,27 +21,32 @@ const timeoutMs = 10_000
 /** Sends a request without a timeout. */
 export async function request(query: Query, init: RequestInit = {}): Promise<Response> {
   const params = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]))
-  const response = await fetch(`?${new URLSearchParams(params)}`, { cache: 'no-store', ...init })
-  if (response.ok) return response
-  const text = await response.text()
-  const { code, message = text } = parse(text)
-  throw new ServerError(
-    response.status,
-    code,
-    message === '' ? `the server responded with status ${response.status}` : message,
+  const response = await fetch(`?${new URLSearchParams(params)}`, { cache: 'no-store', redirect: 'manual', ...init })
+  // The dashboard never answers like this, but a login in front of it does.
+  if (
+    response.type === 'opaqueredirect' ||
+    (response.ok && response.headers.get('Content-Type')?.includes('text/html'))
   )
+    throw new ServerError(401, undefined, 'you are no longer signed in: reload this page')
+  if (response.ok) return response
+  const { code, message } = parse(await response.text())
+  throw new ServerError(response.status, code, message ?? `the server responded with status ${response.status}`)
 }
+
+/** Whether the server has denied a request or not found its target, as opposed to being unable to answer. */
+const isDenial = (error: unknown): boolean =>
+  error instanceof ServerError && error.status < 500 && error.status !== 408 && error.status !== 429
 
 /** Parses an error body. It may not be JSON if the response came from a proxy. */
 function parse(text: string): { readonly code?: string; readonly message?: string } {
   try {
-    return JSON.parse(text) as object
+    return Object(JSON.parse(text))
   } catch {
     return {}
   }
 }
 
-export function fetchAnswer(method: string, query: Query = {}, signal?: AbortSignal): Promise<Response> {
+function fetchAnswer(method: string, query: Query = {}, signal?: AbortSignal): Promise<Response> {
   const limit = AbortSignal.timeout(timeoutMs)
   return request({ ask: method, ...query }, { signal: signal === undefined ? limit : AbortSignal.any([signal, limit]) })
 }
@@ -56,53 +61,80 @@ export function change(name: string, body: object): Promise<Response> {
 }
 
 export async function changeJson<T>(name: string, body: object): Promise<T> {
-  return (await (await change(name, body)).json()) as T
+  try {
+    return (await (await change(name, body)).json()) as T
+  } catch (error) {
+    if (isDenial(error) || (error instanceof ServerError && error.status === 500)) throw error
+    const advice = 'The change may still have been made: close this dialog, and check before you try again'
+    throw new Error(`${(error as Error).message}. ${advice}`)
+  }
 }
 
 export interface Polled<T> {
-  /** The last successful response. */
-  readonly value: T | undefined
-  /** The error of the last request, if it failed. */
-  readonly error: Error | undefined
+  /** The last successful response. It survives an outage, but not a denial. */
+  readonly value?: T | undefined
+  /** The query that `value` answers. It differs from the current query until the next response arrives. */
+  readonly query?: Query
+  /** The zxid as of which the member read `value`. */
+  readonly asOf?: string | undefined
   /** When the last successful response arrived, by the browser's clock. */
-  readonly at: number | undefined
-  /** Polls immediately. */
-  readonly refresh: () => void
+  readonly at?: number
+  /** The error of the last request, if it failed. */
+  readonly error?: Error | undefined
 }
 
+/** A poll interval for data that is fetched again only when its query changes. */
+export const neverMs = 2 ** 31 - 1
+const retryMs = 1000
+/** A busy server is polled less often, by at most this factor. */
+const slowdownMax = 3
+
+/** Makes every view poll at once. */
+export const refreshAll = (): void => void document.dispatchEvent(new Event('refresh'))
+
 /** Polls a query while the page is visible. The previous response is kept until a new response arrives. */
-export function usePolled<T>(method: string, everyMs: number, query: Query = {}): Polled<T> {
-  const [state, setState] = useState<Omit<Polled<T>, 'refresh'>>({ value: undefined, error: undefined, at: undefined })
-  const again = useRef<() => void>(() => {})
+export function usePolled<T>(
+  method: string,
+  everyMs: number,
+  query: Query = {},
+  read: (response: Response) => Promise<T> = (response) => response.json(),
+): Polled<T> {
+  const [state, setState] = useState<Polled<T>>({})
   const key = JSON.stringify(query)
   useEffect(() => {
-    const ended = new AbortController()
+    let pending: AbortController | undefined
     let timer: ReturnType<typeof setTimeout> | undefined
-    let isPending = false
-    const run = async (): Promise<void> => {
+    const stop = (): void => {
+      pending?.abort()
       clearTimeout(timer)
-      if (isPending || ended.signal.aborted || document.hidden) return
-      isPending = true
-      const requestedAt = performance.now()
-      try {
-        const value = await fetchQueryJson<T>(method, query, ended.signal)
-        if (!ended.signal.aborted) setState({ value, error: undefined, at: Date.now() })
-      } catch (error) {
-        if (!ended.signal.aborted) setState((last) => ({ ...last, error: error as Error }))
-      }
-      isPending = false
-      // Back off when the server is busy: wait at least ten times as long as the request took.
-      timer = setTimeout(() => void run(), Math.max(everyMs, (performance.now() - requestedAt) * 10))
     }
-    setState((last) => (last.error === undefined ? last : { ...last, error: undefined }))
-    again.current = () => void run()
-    document.addEventListener('visibilitychange', again.current)
-    void run()
+    const run = async (): Promise<void> => {
+      stop()
+      if (document.hidden) return
+      pending = new AbortController()
+      const { signal } = pending
+      const requestedAt = performance.now()
+      let waitMs = retryMs
+      try {
+        const response = await fetchAnswer(method, query, signal)
+        const value = await read(response)
+        if (signal.aborted) return
+        setState({ value, query, asOf: response.headers.get('X-As-Of') ?? undefined, at: Date.now() })
+        waitMs = Math.max(everyMs, Math.min((performance.now() - requestedAt) * 10, everyMs * slowdownMax))
+      } catch (error) {
+        if (signal.aborted) return
+        setState((last) => ({ ...(isDenial(error) ? {} : last), error: error as Error }))
+      }
+      timer = setTimeout(poll, waitMs)
+    }
+    const poll = (): void => void run()
+    const events = ['visibilitychange', 'refresh']
+    for (const event of events) document.addEventListener(event, poll)
+    poll()
     return () => {
-      ended.abort()
-      clearTimeout(timer)
-      document.removeEventListener('visibilitychange', again.current)
+      stop()
+      for (const event of events) document.removeEventListener(event, poll)
     }
   }, [method, everyMs, key])
-  return { ...state, refresh: () => again.current() }
+  return state
 }

@@ -2,7 +2,7 @@
 import type { ComponentChild } from 'preact'
 import { processName } from '../../../lib/operator/process-name.ts'
 import type { ProcessList, SessionList } from '../answers.ts'
-import { hrefIn } from './address.ts'
+import { hrefIn, withParams } from './address.ts'
 import { usePage } from './context.ts'
 import { clock, count, duration, plural, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
@@ -33,7 +33,7 @@ function Processes(): ComponentChild {
         cells: (sum) => ({
           Process: html`<a href=${hrefIn('sessions', processName(sum))}><${Process} of=${sum} /></a>`,
           Sessions: sum.sessions,
-          Locks: amount(html`<a href=${hrefIn('locks', processName(sum))}>${count(sum.locks)}</a>`),
+          Locks: amount(html`<a href=${withParams('#locks', { search: processName(sum) })}>${count(sum.locks)}</a>`),
           Nodes: sum.nodes,
           Oldest: age(sum.since, now),
         }),
@@ -55,9 +55,9 @@ function Processes(): ComponentChild {
 
 /** Lists the sessions of a single process. */
 function SessionsOf({ process }: { process: string }): ComponentChild {
-  const list = useList<SessionList>('sessions', process)
+  const list = useList<SessionList>('sessions', { search: process })
   return html`<${View} title=${process} note=${list.value && plural(list.value.total, 'session')} up=${['sessions', 'Sessions']}>
-    <p><a href=${hrefIn('locks', process)}>Locks held or awaited by this process</a></p>
+    <p><a href=${withParams('#locks', { search: process })}>Locks held or awaited by this process</a></p>
     ${answered(
       list,
       ({ sessions, total }) => html`

@@ -1,9 +1,8 @@
 /** A responsive table component, with search and pagination. */
 import type { ComponentChild } from 'preact'
-import { useState } from 'preact/hooks'
 import { Buttons } from './action.ts'
-import { type Action, usePage } from './context.ts'
-import { count } from './format.ts'
+import { type Action, AsOf, usePage } from './context.ts'
+import { clock, count, sentence } from './format.ts'
 import { html } from './html.ts'
 import { type Polled, type Query, usePolled } from './server.ts'
 
@@ -35,10 +34,12 @@ export interface TableProps<T> {
   /** The message for an empty table. Without it, an empty table renders nothing. */
   readonly none?: string
   /**
-   * Whether `rows` is the complete list rather than one page of it. If the list is complete and long, the table shows a
-   * search field that filters the rows by key in the browser.
+   * Set if the table searches the keys and paginates by itself, because `rows` is not just one page. The value is the
+   * prefix of the table's parameters in the address.
    */
-  readonly isWhole?: boolean
+  readonly paged?: string
+  /** The length of the whole list, if `rows` is only its beginning. */
+  readonly total?: number
 }
 
 /** The number of rows above which a table gets a search field. */
@@ -49,13 +50,19 @@ export const idOf = ({ id }: { readonly id: string }): string => id
 /** Creates a `Table` element. Unlike an `html` template, this function type-checks the props. */
 export const table = <T>(props: TableProps<T>): ComponentChild => html`<${Table} ...${props} />`
 
-function Table<T>({ rows, keyOf, none, isWhole = false, ...columns }: TableProps<T>): ComponentChild {
-  const [search, setSearch] = useState('')
+function Table<T>({ rows, none, paged, total = rows.length, ...columns }: TableProps<T>): ComponentChild {
+  const position = usePosition(paged)
   if (rows.length === 0) return none && html`<p class="empty">${none}</p>`
-  const found = rows.filter((row) => keyOf(row).toLowerCase().includes(search.toLowerCase()))
+  if (paged === undefined) return html`<${Rows} ...${columns} rows=${rows} />`
+  const { typed, search, from } = position
+  const matches = rows.filter((row) => columns.keyOf(row).toLowerCase().includes(search.toLowerCase()))
+  const isExact = (row: T): number => Number(columns.keyOf(row) === search)
+  const page = matches.sort((row, other) => isExact(other) - isExact(row)).slice(from, from + pageRows)
   return html`
-    ${isWhole && rows.length > searchedAbove && html`<${Search} list=${{ search, find: setSearch }} hint="Find a name" />`}
-    ${found.length === 0 ? html`<p class="empty">No matches.</p>` : html`<${Rows} ...${columns} rows=${found} keyOf=${keyOf} />`}
+    ${(total > searchedAbove || typed !== '') && html`<${Search} list=${position} hint="Find a name" />`}
+    ${page.length === 0 ? html`<p class="empty">No matches.</p>` : html`<${Rows} ...${columns} rows=${page} />`}
+    ${search !== '' && total > rows.length && html`<p class="soft">The search covers the first ${count(rows.length)} of ${count(total)}.</p>`}
+    <${Pages} list=${position} total=${search === '' ? total : matches.length} />
   `
 }
 
@@ -86,16 +93,32 @@ function Rows<T>({ rows, cells, actions, keyOf }: TableProps<T>): ComponentChild
   </table>`
 }
 
-/** Renders a polled value with `show`, along with any error. Renders a placeholder until the first response arrives. */
-export function answered<T>({ value, error }: Polled<T>, show: (value: T) => ComponentChild): ComponentChild {
+/**
+ * Renders a polled value with `show`, or a placeholder or an error if there is no value. If the last request has failed,
+ * the value is marked as old.
+ */
+export function answered<T>(polled: Polled<T>, show: (value: T) => ComponentChild): ComponentChild {
+  const { value, error } = polled
   if (value === undefined)
-    return html`<p class=${error === undefined ? 'empty' : 'bad'}>${error?.message ?? 'Loading…'}</p>`
-  return html`${error !== undefined && html`<p class="bad">${error.message}</p>`}${show(value)}`
+    return html`<p class=${error === undefined ? 'empty' : 'bad'}>${error === undefined ? 'Loading…' : sentence(error.message)}</p>`
+  return html`<${Answer} of=${polled}>${show(value)}<//>`
 }
 
-const pageRows = 100
+function Answer({ of: { error, at, asOf }, children }: { of: Polled<unknown>; children: ComponentChild }) {
+  // If the member does not respond at all, the page already says so.
+  const isOld = !usePage().isStale && error !== undefined
+  return html`<${AsOf.Provider} value=${asOf}>
+    ${isOld && html`<p class="bad">Not updated since ${clock(at as number)}: ${error.message}</p>`}
+    <div class=${isOld ? 'answer stale' : 'answer'}>${children}</div>
+  <//>`
+}
 
-export interface List<T> extends Polled<T> {
+export const pageRows = 100
+
+/** The search and the page of a list, which the address holds. */
+export interface Position {
+  /** The text of the search field. `search` is the same text without surrounding spaces. */
+  readonly typed: string
   readonly search: string
   readonly from: number
   /** Sets the search string, and returns to the first page. */
@@ -103,45 +126,78 @@ export interface List<T> extends Polled<T> {
   readonly go: (from: number) => void
 }
 
-/**
- * Polls a list that the server searches and paginates. `sought` is the initial search string, and `of` holds additional
- * query parameters.
- */
-export function useList<T>(method: string, sought: string = '', of: Query = {}): List<T> {
-  const [{ search, from }, setPosition] = useState({ search: sought, from: 0 })
-  const polled = usePolled<T>(method, 2000, {
-    ...of,
-    search: search === '' ? undefined : search,
-    from,
-    limit: pageRows,
-  })
+/** Lists that share a page need different prefixes. */
+export function usePosition(prefix: string = ''): Position {
+  const { params, setParams } = usePage()
+  const typed = params.get(`${prefix}search`) ?? ''
+  const from = Number(params.get(`${prefix}from`))
+  const pages = [...params.keys()].filter((name) => name.startsWith(prefix) && name.endsWith('from'))
+  const firstPages = Object.fromEntries(pages.map((name) => [name, 0]))
   return {
-    ...polled,
-    search,
-    from,
-    find: (text) => setPosition({ search: text, from: 0 }),
-    go: (to) => setPosition({ search, from: Math.max(0, to) }),
+    typed,
+    search: typed.trim(),
+    from: Number.isSafeInteger(from) && from > 0 ? from : 0,
+    find: (text) => setParams({ ...firstPages, [`${prefix}search`]: text }),
+    go: (to) => setParams({ [`${prefix}from`]: Math.max(0, to) }),
   }
 }
 
-export function Search({
-  list: { search, find },
-  hint,
-}: {
-  list: Pick<List<unknown>, 'search' | 'find'>
-  hint: string
-}): ComponentChild {
-  return html`<input type="search" class="search" placeholder=${hint} aria-label=${hint} value=${search}
+/** Polls a list that the server searches and paginates. `of` holds additional query parameters. */
+export function useList<T>(method: string, of: Query = {}): Polled<T> & Position {
+  const position = usePosition()
+  const { search, from } = position
+  return { ...usePolled<T>(method, 2000, { search: search || undefined, from, limit: pageRows, ...of }), ...position }
+}
+
+interface SearchProps {
+  readonly list: Pick<Position, 'typed' | 'find'>
+  readonly hint: string
+}
+
+export function Search({ list: { typed, find }, hint }: SearchProps): ComponentChild {
+  return html`<input type="search" class="search" placeholder=${hint} aria-label=${hint} value=${typed}
     onInput=${(event: InputEvent) => find((event.target as HTMLInputElement).value)} />`
 }
 
+interface PagesProps {
+  readonly list: Position
+  readonly total: number
+  /** Whether the list is at least `total` long, because the member has not counted the rest. */
+  readonly isOpen?: boolean
+}
+
 /** Renders the pagination controls and the current range, such as `101–200 of 5,000`. */
-export function Pages({ list: { from, go }, total }: { list: List<unknown>; total: number }): ComponentChild {
+export function Pages({ list: { from, go }, total, isOpen = false }: PagesProps): ComponentChild {
   if (total <= pageRows && from === 0) return undefined
   const last = Math.min(total, from + pageRows)
+  const lastPage = Math.floor((total - 1) / pageRows) * pageRows
   return html`<nav class="pages" aria-label="Pages">
-    <button disabled=${from === 0} onClick=${() => go(from - pageRows)}>Previous</button>
-    <span>${total === 0 ? 'none' : `${count(Math.min(from + 1, last))}–${count(last)}`} of ${count(total)}</span>
+    <button disabled=${from === 0} onClick=${() => go(Math.min(from - pageRows, lastPage))}>Previous</button>
+    <span>${from >= total ? 'none' : `${count(from + 1)}–${count(last)}`}${!(isOpen && last < total) && ` of ${count(total)}`}</span>
     <button disabled=${last >= total} onClick=${() => go(from + pageRows)}>Next</button>
+  </nav>`
+}
+
+/**
+ * The position in a list that is sorted by name. `typed` is the name at which the page starts, and `after` is the
+ * member's cursor for it.
+ */
+export function useStart(): Pick<Position, 'typed' | 'find'> & { readonly after: string | undefined } {
+  const { params, setParams } = usePage()
+  const typed = params.get('start') ?? ''
+  const characters = Array.from(typed.trim())
+  const last = characters.pop()?.codePointAt(0)
+  // The cursor is exclusive, so it must sort just before the name.
+  const after =
+    last === undefined ? undefined : `${characters.join('')}${String.fromCodePoint(Math.max(1, last - 1))}\u{10FFFD}`
+  return { typed, after, find: (start) => setParams({ start }) }
+}
+
+/** Renders the pagination controls of a list that is sorted by name. `next` is the first name of the next page. */
+export function NamePages({ list, next }: { list: SearchProps['list']; next: string | undefined }): ComponentChild {
+  if (list.typed === '' && next === undefined) return undefined
+  return html`<nav class="pages" aria-label="Pages">
+    <button disabled=${list.typed === ''} onClick=${() => list.find('')}>First</button>
+    <button disabled=${next === undefined} onClick=${() => list.find(next as string)}>Next</button>
   </nav>`
 }

@@ -1,15 +1,16 @@
 /** The Tree view: a paginated list of child nodes next to the details of the selected node. */
 import type { ComponentChild } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ChildList, ChildView, PageNode } from '../answers.ts'
-import { hrefOf } from './address.ts'
-import type { Action } from './context.ts'
-import { usePage } from './context.ts'
+import { useEffect, useRef } from 'preact/hooks'
+import type { ChildList, PageNode } from '../answers.ts'
+import { Buttons } from './action.ts'
+import { hrefOf, withParams } from './address.ts'
+import { type Action, usePage } from './context.ts'
 import { clock, count, duration, size } from './format.ts'
 import { History } from './history.ts'
 import { html } from './html.ts'
 import { Process, View } from './section.ts'
-import { change, fetchQueryJson, type Polled, ServerError, usePolled } from './server.ts'
+import { change, type Polled, ServerError, usePolled } from './server.ts'
+import { answered, NamePages, Search, useStart } from './table.ts'
 import { Sizes } from './usage.ts'
 import { Value } from './value.ts'
 
@@ -32,7 +33,6 @@ export function Tree({ of: path = '/' }: { of: string | undefined }): ComponentC
 }
 
 function Crumbs({ path }: { path: string }): ComponentChild {
-  const { overview, act } = usePage()
   const names = path.split('/').slice(1).filter(Boolean)
   return html`<nav class="crumbs" aria-label="Path">
     <a href="#/">/</a>
@@ -41,100 +41,52 @@ function Crumbs({ path }: { path: string }): ComponentChild {
       const href = hrefOf(`/${names.slice(0, index + 1).join('/')}`)
       return html`${index > 0 && html`<span class="soft">/</span>`}<a href=${href} aria-current=${isLast ? 'page' : undefined}>${name}</a>`
     })}
-    <form>${overview.values && act !== undefined && html`<button type="button" onClick=${() => act(snapshot)}>Download a snapshot</button>`}</form>
+    <div class="end"><${Buttons} of=${[snapshot]} /></div>
   </nav>`
 }
 
 const pageSize = 200
 
-/** Lists the children of a node in name order, and loads further pages on request. */
+/** Lists one page of the children of a node, in name order. */
 function Children({ parent, path }: { parent: string; path: string }): ComponentChild {
-  const [children, setChildren] = useState<readonly ChildView[]>([])
-  const [total, setTotal] = useState<number | undefined>(undefined)
-  const [from, setFrom] = useState('')
-  const [error, setError] = useState<string | undefined>(undefined)
-  const [isEnd, setEnd] = useState(false)
-  const pending = useRef<AbortController | undefined>(undefined)
-
-  const load = async (before: readonly ChildView[], after: string | undefined): Promise<void> => {
-    pending.current?.abort()
-    const controller = new AbortController()
-    pending.current = controller
-    try {
-      const page = await fetchQueryJson<ChildList>(
-        'children',
-        { path: parent, after, limit: pageSize },
-        controller.signal,
-      )
-      if (controller.signal.aborted) return
-      setChildren([...before, ...page.children])
-      setTotal(page.total)
-      setEnd(page.children.length < pageSize)
-      setError(undefined)
-    } catch (reason) {
-      if (!controller.signal.aborted) setError((reason as Error).message)
-    }
-  }
+  const start = useStart()
+  const list = usePolled<ChildList>('children', 2000, { path: parent, after: start.after, limit: pageSize + 1 })
+  const { total = 0, children = [] } = list.value ?? {}
+  const next = children[pageSize]?.name
   useEffect(() => {
-    void load([], from === '' ? undefined : justBefore(from))
-    return () => pending.current?.abort()
-  }, [from])
-  const isLoaded = total !== undefined
-  useEffect(() => {
-    // A link may point to a child beyond the loaded pages. In that case, start the list at that child.
+    // A link may point to a child beyond the first page. In that case, start the list at that child.
     const name = path.slice(path.lastIndexOf('/') + 1)
-    if (isLoaded && !isEnd && path !== parent && !children.some((child) => child.name === name)) setFrom(name)
-  }, [path, isLoaded])
-
+    if (start.typed === '' && parentOf(path) === parent && next !== undefined && name >= next) start.find(name)
+  }, [path, list.value === undefined])
+  // The list stays the same while the user clicks from leaf to leaf.
+  const linkTo = (name: string, isLeaf: boolean): string =>
+    withParams(hrefOf(below(parent, name)), { start: isLeaf ? start.typed : undefined })
+  const show = (): ComponentChild => html`
+    ${children.length === 0 && html`<p class="empty">${total === 0 ? 'No children' : 'No child names sort at or after this name'}</p>`}
+    <ul>${children.slice(0, pageSize).map(
+      ({ name, numChildren }) => html`<li key=${name}>
+        <a href=${linkTo(name, numChildren === 0)} aria-current=${below(parent, name) === path ? 'page' : undefined}>
+          ${name}${numChildren > 0 && html` <span class="soft">${count(numChildren)}</span>`}
+        </a>
+      </li>`,
+    )}</ul>
+  `
   return html`<div>
-    ${
-      total !== undefined &&
-      total > pageSize &&
-      html`<form class="find" onSubmit=${(event: Event) => event.preventDefault()}>
-        <input type="search" placeholder="Jump to a name" aria-label="Jump to a name" value=${from}
-          onInput=${(event: InputEvent) => setFrom((event.target as HTMLInputElement).value)} />
-      </form>`
-    }
-    <div class="children">
-      ${error !== undefined && html`<p class="empty bad">${error}</p>`}
-      ${total !== undefined && children.length === 0 && html`<p class="empty">${total === 0 ? 'No children' : 'No child names sort at or after this name'}</p>`}
-      <ul>${children.map(
-        ({ name, numChildren }) => html`<li key=${name}>
-          <a href=${hrefOf(below(parent, name))} aria-current=${below(parent, name) === path ? 'page' : undefined}>
-            ${name}${numChildren > 0 && html` <span class="soft">${count(numChildren)}</span>`}
-          </a>
-        </li>`,
-      )}</ul>
-      ${
-        !isEnd &&
-        children.length > 0 &&
-        html`<p class="more"><button class="quiet" onClick=${() => load(children, children.at(-1)?.name)}>
-          Next ${pageSize} of ${count(total ?? 0)}
-        </button></p>`
-      }
-    </div>
+    ${(total > pageSize || start.typed !== '') && html`<${Search} list=${start} hint="Jump to a name" />`}
+    <div class="children">${answered(list, show)}</div>
+    <${NamePages} list=${start} next=${next} />
   </div>`
 }
 
-/**
- * Returns a string that sorts just before `name`. Using it as the exclusive `after` cursor makes a listing start at
- * `name`.
- */
-function justBefore(name: string): string {
-  const last = name.codePointAt(name.length - 1) as number
-  return `${name.slice(0, -1)}${String.fromCodePoint(Math.max(1, last - 1))}\u{10FFFD}`
+function Node({ path, node }: { path: string; node: Polled<PageNode> }): ComponentChild {
+  // Until the next response arrives, the value is that of the previous path.
+  const own = node.value === undefined || node.value.path === path ? node : { error: node.error }
+  return html`<div>${answered(own, (value) => html`<${Details} of=${value} />`)}</div>`
 }
 
-interface NodeProps {
-  readonly path: string
-  readonly node: Polled<PageNode>
-}
-
-function Node({ path, node: { value: node, error, refresh } }: NodeProps): ComponentChild {
+function Details({ of: node }: { of: PageNode }): ComponentChild {
   const { values } = usePage().overview
-  if (error !== undefined) return html`<p class="bad">${error.message}</p>`
-  if (node?.path !== path) return html`<p class="soft">Loading…</p>`
-  const { hasData, stat, mode, ttlMs, acl, owner, changedBy } = node
+  const { path, rollOuts, hasData, stat, mode, ttlMs, acl, owner, changedBy } = node
   const facts: readonly (readonly [string, ComponentChild])[] = [
     ['version', count(stat.version)],
     // The root node has no creation time.
@@ -155,10 +107,10 @@ function Node({ path, node: { value: node, error, refresh } }: NodeProps): Compo
   return html`<div>
     ${!values && html`<p class="soft">This page hides values: ${size(stat.dataLength)}.</p>`}
     ${values && !hasData && html`<p class="soft">This node has no value.</p>`}
-    ${values && hasData && html`<${Value} path=${path} change=${stat.mzxid} onChange=${refresh} />`}
+    ${values && hasData && html`<${Value} path=${path} change=${stat.mzxid} rollOuts=${rollOuts} />`}
     <dl class="stat">${facts.map(([name, fact]) => html`<div><dt>${name}</dt><dd>${fact}</dd></div>`)}</dl>
     ${stat.numChildren > 0 && html`<${Sizes} path=${path} />`}
-    ${values && html`<${History} path=${path} change=${stat.mzxid} onChange=${refresh} />`}
+    ${values && html`<${History} path=${path} change=${stat.mzxid} rollOuts=${rollOuts} />`}
   </div>`
 }
 
@@ -175,9 +127,12 @@ function Writer({ of: writer }: { of: NonNullable<PageNode['changedBy']> }): Com
 const snapshot: Action = {
   title: 'Download a snapshot?',
   text: "The file contains this member's copy of the whole tree, including password hashes. The ensemble keeps serving during the download.",
-  command: ['snapshot', 'coord.snapshot'],
-  verb: 'Download',
-  of: 'a snapshot',
+  command: () => ({ args: ['snapshot', 'coord.snapshot'] }),
+  verb: 'Download a snapshot',
+  choices: ['Cancel', 'Download'],
+  of: 'of the tree',
+  needsValues: true,
+  isUnconditional: true,
   onlyReads: true,
   async run() {
     const file = await (await change('snapshot', {})).blob()

@@ -1,22 +1,13 @@
 /** Displays a node's data as JSON, text or hexadecimal, and edits it with a version check. */
 import type { ComponentChild } from 'preact'
-import { useEffect, useMemo, useState } from 'preact/hooks'
-import { Command, commandLine, Dialog } from './action.ts'
-import { usePage } from './context.ts'
-import {
-  editable,
-  entered,
-  hexDump,
-  indented,
-  mayNeedRaw,
-  type Notation,
-  notationsOf,
-  shownMax,
-  textIfUtf8,
-} from './data.ts'
-import { size } from './format.ts'
+import { useState } from 'preact/hooks'
+import type { CborView } from '../answers.ts'
+import { Buttons } from './action.ts'
+import type { Action } from './context.ts'
+import { editable, entered, hexDump, indented, type Notation, notationsOf, shownMax, textIfUtf8 } from './data.ts'
+import { rollOutText, sentence, size } from './format.ts'
 import { html } from './html.ts'
-import { fetchAnswer, change as makeChange, ServerError } from './server.ts'
+import { fetchQueryJson, neverMs, ServerError, usePolled } from './server.ts'
 
 const names: Readonly<Record<Notation, string>> = { json: 'JSON', text: 'Text', hex: 'Hex' }
 
@@ -24,42 +15,35 @@ interface ValueProps {
   readonly path: string
   /** The zxid of the node's last change. The data is refetched whenever this prop changes. */
   readonly change: string
-  /** Called after the editor has written the node. */
-  readonly onChange: () => void
+  /** The configurations whose rollouts a change of the node cancels. */
+  readonly rollOuts: readonly string[] | undefined
 }
 
-interface Data {
+/** A value, and the node's version when it was read. The node may have changed since. */
+interface Data extends CborView {
   readonly bytes: Uint8Array
-  /** The node's version when `bytes` was read. The node may have changed since. */
-  readonly version: number
 }
 
-export function Value({ path, change, onChange }: ValueProps): ComponentChild {
-  const { act } = usePage()
-  const [data, setData] = useState<Data | undefined>(undefined)
-  const [error, setError] = useState<string | undefined>(undefined)
+async function readData(path: string, response: Response): Promise<Data> {
+  const bytes = new Uint8Array(await response.arrayBuffer())
+  const version = Number(response.headers.get('X-Version'))
+  const cbor = textIfUtf8(bytes) === undefined ? await fetchQueryJson<CborView>('cbor', { path }) : undefined
+  return { ...(cbor?.version === version && cbor), bytes, version }
+}
+
+export function Value({ path, change, rollOuts }: ValueProps): ComponentChild {
+  const { value, error } = usePolled('data', neverMs, { path, change }, (response) => readData(path, response))
   const [chosen, setChosen] = useState<Notation | undefined>(undefined)
-  const [isEditing, setEditing] = useState(false)
-  useEffect(() => {
-    const controller = new AbortController()
-    const read = async (): Promise<void> => {
-      try {
-        const response = await fetchAnswer('data', { path }, controller.signal)
-        const bytes = new Uint8Array(await response.arrayBuffer())
-        if (!controller.signal.aborted) setData({ bytes, version: Number(response.headers.get('X-Version')) })
-      } catch (reason) {
-        if (!controller.signal.aborted) setError((reason as Error).message)
-      }
-    }
-    void read()
-    return () => controller.abort()
-  }, [path, change])
-  if (data === undefined) return html`<p class=${error === undefined ? 'soft' : 'bad'}>${error ?? 'Loading…'}</p>`
-  const { bytes, version } = data
-  const notations = notationsOf(bytes)
+  const problem = error && html`<p class="bad">${sentence(error.message)}</p>`
+  if (value === undefined) return problem ?? html`<p class="soft">Loading…</p>`
+  const { json, isExact, version } = value
+  const notations: readonly Notation[] = json === undefined ? notationsOf(value.bytes) : ['json', 'hex']
   const notation = chosen !== undefined && notations.includes(chosen) ? chosen : (notations[0] as Notation)
-  const edit = act !== undefined && html`<button class="quiet" onClick=${() => setEditing(true)}>Edit</button>`
-  return html`<div class="value">
+  const isConverted = json !== undefined && notation === 'json'
+  const bytes = isConverted ? new TextEncoder().encode(json) : value.bytes
+  // The `cbor` encoding also reads JSON, so CBOR can be edited as JSON unless that loses something.
+  const edit = isConverted && isExact !== true ? { bytes: value.bytes, notation: 'hex' as const } : { bytes, notation }
+  return html`${problem}<div class="value">
     <div class="bar">
       ${notations.map(
         (each) =>
@@ -67,14 +51,10 @@ export function Value({ path, change, onChange }: ValueProps): ComponentChild {
             ${names[each]}
           </button>`,
       )}
-      <span class="right soft">${size(bytes.length)}</span>
-      ${edit}
+      <span class="right soft">${size(value.bytes.length)}${json !== undefined && ' of CBOR'}</span>
+      <${Buttons} of=${[editing({ path, version, rollOuts, ...edit })]} />
     </div>
     <${Shown} bytes=${bytes} notation=${notation} />
-    ${
-      isEditing &&
-      html`<${Editor} ...${{ path, bytes, version, notation, onChange }} onClose=${() => setEditing(false)} />`
-    }
   </div>`
 }
 
@@ -106,51 +86,49 @@ function Shown({ bytes, notation }: { bytes: Uint8Array; notation: Notation }): 
   `
 }
 
-interface EditorProps extends Data {
-  readonly path: string
+interface Edit extends Pick<ValueProps, 'path' | 'rollOuts'>, Pick<Data, 'bytes' | 'version'> {
   readonly notation: Notation
-  readonly onChange: () => void
-  readonly onClose: () => void
 }
 
-function Editor({ path, bytes, version, notation, onChange, onClose }: EditorProps): ComponentChild {
-  const [text, setText] = useState(() => editable(bytes, notation))
-  // Remember the znode version from when the dialog opened. Saving is conditional on that version, so it cannot
-  // overwrite a concurrent change.
-  const [read] = useState(version)
-  const [error, setError] = useState<string | undefined>(undefined)
-  const [isBusy, setBusy] = useState(false)
-  const save = async (event: Event): Promise<void> => {
-    event.preventDefault()
-    setBusy(true)
-    try {
-      await makeChange('set', { path, version: read, ...entered(text, notation) })
-      onChange()
-      onClose()
-    } catch (reason) {
-      const isOutdated = reason instanceof ServerError && reason.code === 'COORD_BAD_VERSION'
-      setError(
-        isOutdated
-          ? 'Another process has changed this value, so nothing was written. Copy your text, close this dialog, and review the new value.'
-          : (reason as Error).message,
-      )
-    }
-    setBusy(false)
+/** With `raw`, the action may replace JSON or CBOR with other data. */
+function editing(edit: Edit, raw: boolean = false): Action {
+  const { path, bytes, version, notation, rollOuts } = edit
+  return {
+    title: path,
+    text: html`Written only if version ${version} is still the latest. <span class="warn">${rollOutText(rollOuts)}</span>`,
+    verb: 'Edit',
+    choices: ['Cancel', raw ? 'Write anyway' : 'Write value'],
+    of: path,
+    isDangerous: raw,
+    // Formatting a large value is slow, so it waits until the dialog opens.
+    get input() {
+      return { label: `Value as ${names[notation]}`, initial: editable(bytes, notation) }
+    },
+    command(input) {
+      const value = entered(input, notation, bytes)
+      // The CLI takes no hexadecimal, and `-` stands for its standard input.
+      if (value === undefined || !('text' in value) || value.text === '-') return undefined
+      return { args: ['set', path, value.text], flags: { version, raw } }
+    },
+    async run({ input, send }) {
+      const value = entered(input, notation, bytes)
+      if (value === undefined) throw new Error('enter bytes as pairs of hexadecimal digits, such as 6f 72')
+      try {
+        await send('set', { path, version, raw, ...value })
+        return undefined
+      } catch (error) {
+        if (!(error instanceof ServerError)) throw error
+        if (error.code === 'COORD_BAD_VERSION') throw new Error(conflictText)
+        if (error.status !== 422) throw error
+        return {
+          problem: sentence(error.message),
+          consent: 'Its readers expect this format',
+          action: editing(edit, true),
+        }
+      }
+    },
   }
-  const shown = notation === 'hex' ? '…' : text.length > 400 ? `${text.slice(0, 400)}…` : text
-  const raw = useMemo(() => (mayNeedRaw(bytes, notation) ? ['--raw'] : []), [bytes, notation])
-  return html`<${Dialog} onClose=${onClose}>
-    <form onSubmit=${save}>
-      <h2 id="dialog-title">${path}</h2>
-      <textarea autofocus aria-label=${`Value as ${names[notation]}`} spellcheck=${false} value=${text}
-        onInput=${(event: InputEvent) => setText((event.target as HTMLTextAreaElement).value)}></textarea>
-      <p class="soft">Written only if version ${read} is still the latest.</p>
-      <${Command} line=${commandLine(['set', path, shown, '--version', `${read}`, ...raw])} />
-      <div role="status">${error !== undefined && html`<p class="bad">${error}</p>`}</div>
-      <div class="buttons">
-        <button type="button" onClick=${onClose}>Cancel</button>
-        <button class="main" disabled=${isBusy}>Write value</button>
-      </div>
-    </form>
-  <//>`
 }
+
+const conflictText =
+  'Another process has changed this value or its rollout, so nothing was written. Copy your text, close this dialog, and review the new value.'

@@ -3,9 +3,10 @@
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { type ProcessRecord, processRecordOf } from '../common/holder-data.ts'
 import { fromJson } from '../common/json.ts'
-import { childCount, listChildren, readChildren } from '../common/parents.ts'
+import { listChildren, readChildren } from '../common/parents.ts'
 import { isUniqueName, nameOf } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
+import { drainsIn } from '../services/drains.ts'
 import { instanceOf, type ServiceInstance } from '../services/service-instance.ts'
 
 export interface ServiceOverview {
@@ -13,10 +14,14 @@ export interface ServiceOverview {
   readonly name: string
   /** The total number of instances. `instances` may list fewer. */
   readonly total: number
+  /** The number of those that take no requests. A member of 0.13.0 omits it. */
+  readonly draining?: number
   readonly instances: readonly InstanceOverview[]
 }
 
 interface InstanceOverview extends ServiceInstance {
+  /** Set if only the application has drained the instance, so that an operator cannot resume it. */
+  readonly isSelfDrained?: true
   readonly since: number
   readonly process: ProcessRecord
 }
@@ -24,14 +29,20 @@ interface InstanceOverview extends ServiceInstance {
 /** Reads the overview of the service at an absolute path. */
 export function serviceOverview(context: RecipeContext, path: string, limit: number): Promise<ServiceOverview> {
   return retryAcrossSessions(context, async (session) => {
-    const names = await listChildren(session, path, { limit })
+    const names = await listChildren(session, path)
     const found = await readChildren(session, path, names.filter(isUniqueName))
     const instances = found.map(({ name: id, data, stat }): InstanceOverview => {
       const instance = instanceOf(id, data) ?? { id, address: 'unreadable', port: 0, draining: true }
       const { owner } = Object(fromJson(data)) as { readonly owner?: unknown }
-      return { ...instance, since: stat.ctime, process: processRecordOf(owner) }
+      const isSelfDrained = instance.draining === true && !drainsIn(data).operator
+      return {
+        ...instance,
+        ...(isSelfDrained && { isSelfDrained }),
+        since: stat.ctime,
+        process: processRecordOf(owner),
+      }
     })
-    const total = await childCount(session, path)
-    return { path, name: nameOf(path), total, instances }
+    const draining = instances.filter((instance) => instance.draining).length
+    return { path, name: nameOf(path), total: instances.length, draining, instances: instances.slice(0, limit) }
   })
 }

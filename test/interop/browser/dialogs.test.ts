@@ -89,7 +89,7 @@ describe("the dashboard's dialogs", () => {
         await page.openDialog('/ledger')
         await first.release()
         const successor = await stage.coord.lock('/ledger')
-        assert.match(await page.confirm('successor'), /nothing was freed/)
+        assert.match(await page.confirm('successor'), /Nothing was freed/)
         assert.equal(successor.held, true)
       })
 
@@ -108,16 +108,17 @@ describe("the dashboard's dialogs", () => {
         })
 
       for (const hasNewer of [false, true])
-        it(`cancel a failed job${hasNewer ? ', but not a newer job with its id' : ''}`, async () => {
+        it(`${release ? 'do not ' : ''}cancel a failed job${hasNewer ? ', and spare a newer job with its id' : ''}`, async () => {
           await using stage = await start(release)
           const jobs = stage.coord.jobs('renewals')
           await failJob(stage.coord)
           const page = await stage.visit('jobs/renewals')
-          assert.deepEqual(await page.openDialog('RetryCancel'), ['Close', 'Cancel'])
+          assert.deepEqual(await page.openDialog('RetryCancel'), ['Keep job', 'Cancel job'])
           if (hasNewer) await jobs.submit('february', { id: 'ann', delayMs: 3_600_000 })
-          assert.match(await page.confirm(`failed-${hasNewer}`), /1 job cancelled/)
+          // The last release cannot check that the dead letter is the one that the dialog showed.
+          assert.match(await page.confirm(`failed-${hasNewer}`), release ? /upgrade it first/ : /1 job cancelled/)
           const { failed, waiting } = await jobs.counts()
-          assert.deepEqual([failed, waiting], [0, Number(hasNewer)])
+          assert.deepEqual([failed, waiting], [release ? 1 : 0, Number(hasNewer)])
         })
     })
 
@@ -142,6 +143,6 @@ describe("the dashboard's dialogs", () => {
     await cancelled.cancel()
     const page = await stage.visit('workers/%2Fexports')
     assert.deepEqual(await page.buttonsOfRow('its handler is still running'), [])
-    assert.deepEqual(await page.openDialog('april'), ['Close', 'Cancel'])
+    assert.deepEqual(await page.openDialog('april'), ['Keep task', 'Cancel task'])
   })
 })

@@ -185,7 +185,7 @@ describe('the dashboard in Chromium', () => {
     await click('.trouble a', 'invoices')
     await page.until(row('Error: no printer 10,000'))
     await click('td button', 'Retry these')
-    await page.until(includes('dialog code', "jobs invoices retry --error 'Error: no printer' --since 20"))
+    await page.until(includes('dialog code', "jobs invoices retry --exact-error 'Error: no printer' --since 20"))
     await page.press('Escape')
   })
 
@@ -230,7 +230,7 @@ describe('the dashboard in Chromium', () => {
     await page.until(includes('.facts', `Waiting\n${count}\n`))
     const left = 10_000 - Number(count.replace(',', ''))
     assert.ok(left > 0)
-    await page.until(includes('.pages', `of ${left.toLocaleString('en')}`))
+    await page.until(includes('section .pages', `of ${left.toLocaleString('en')}`))
   })
 
   it('keeps the focus in a list when the focused row is removed', async () => {
@@ -263,8 +263,8 @@ describe('the dashboard in Chromium', () => {
     const names = "[...document.querySelectorAll('.children a')].map((link) => link.innerText)"
     await open('/orders')
     await page.until(`${names}.length === 200`)
-    await page.evaluate(press('Next 200 of 100,000'))
-    await page.until(`${names}.length === 400 && ${names}[399] === 'order-000399'`)
+    await page.evaluate(press('Next'))
+    await page.until(`${names}.length === 200 && ${names}[199] === 'order-000399'`)
     // Open a node far beyond the first page.
     await open('/orders/order-054321')
     await page.until(includes('.children a[aria-current]', 'order-054321'))
@@ -289,7 +289,10 @@ describe('the dashboard in Chromium', () => {
     await page.until("document.activeElement.matches('dialog textarea')")
     await page.evaluate('document.activeElement.select()')
     await page.type('plain')
-    assert.match(await page.text('dialog code'), /^npx --no embedded-coord set \/config\/html plain --version 0$/)
+    assert.match(
+      await page.text('dialog code'),
+      /^npx --no embedded-coord set \/config\/html plain --version 0 --as-of \d+$/,
+    )
     await focus('Write value')
     await page.press('Enter')
     await page.until(`!document.querySelector('dialog') && ${includes('.value pre', 'plain')}`)

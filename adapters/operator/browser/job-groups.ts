@@ -1,0 +1,109 @@
+/** The groups of a job queue: their counts, limits and actions, and links to what holds a job back. */
+import type { ComponentChild } from 'preact'
+import { limitsText } from '../../../lib/operator/run-text.ts'
+import type { GroupsView, JobView } from '../answers.ts'
+import { hrefIn, jobAddress, withParams } from './address.ts'
+import type { Action } from './context.ts'
+import { clock, count, plural } from './format.ts'
+import { html } from './html.ts'
+import { againText, changingJobs } from './job-actions.ts'
+import { alarming, pauseText } from './kind.ts'
+import { Section } from './section.ts'
+import { usePolled } from './server.ts'
+import { answered, type Cells, NamePages, Search, table, useStart } from './table.ts'
+
+type Group = GroupsView['groups'][number]
+
+/** A page is short, because the queue's jobs follow it. */
+const pageSize = 20
+
+const groupHref = (name: string, group: string): string => withParams(hrefIn('jobs', name), { group })
+
+export const GroupLink = ({ name, group }: { name: string; group: string }): ComponentChild =>
+  html`<a href=${groupHref(name, group)}>${group}</a>`
+
+/** Links to the job or group that holds a waiting job back. */
+export function Blocker({ name, of: next }: { name: string; of: JobView['next'] }): ComponentChild {
+  const blocker = next?.blockedBy
+  if (blocker?.type === 'job')
+    return html` <a class="whole" href=${hrefIn('jobs', jobAddress(name, blocker.id))}>Show that job</a>`
+  return blocker?.group && html` <a class="whole" href=${groupHref(name, blocker.group)}>Show the group</a>`
+}
+
+const hasLimits = (limits: object): boolean => Object.values(limits).some((limit) => limit !== undefined)
+
+export function groupCells({ waiting, running, failed, limits, paused, heldUntil }: Group, now: number): Cells {
+  const hold = heldUntil && `waits until ${clock(heldUntil, now)} (retryAfter)`
+  const stop = paused === undefined ? hold : pauseText(paused, now)
+  return {
+    Waiting: waiting,
+    Running: running,
+    Failed: alarming(failed),
+    'Own limits': hasLimits(limits) ? limitsText(limits) : undefined,
+    State: stop === undefined ? undefined : html`<span class="warn">${stop}</span>`,
+  }
+}
+
+export function groupActions(queue: string, { name, waiting, running, failed, paused, heldUntil }: Group): Action[] {
+  const of = `group ${name}`
+  const total = waiting + running + failed
+  const pausing = changingJobs(queue, 'pauseGroup', name, {
+    title: `Pause the ${of} of ${queue}?`,
+    text: 'No new jobs of the group start until it is resumed. Running jobs and other groups continue.',
+    verb: 'Pause',
+    of,
+    isUnconditional: true,
+  })
+  const resuming = changingJobs(queue, 'resumeGroup', name, {
+    title: `Resume the ${of} of ${queue}?`,
+    text: 'Its waiting jobs may start again. This also ends a wait that a job has requested with retryAfter.',
+    verb: 'Resume',
+    of,
+  })
+  const retrying = changingJobs(queue, 'retryGroup', name, {
+    title: `Retry ${plural(failed, 'job')} of the ${of}?`,
+    text: `The group's failed jobs are ${againText}.`,
+    verb: 'Retry failed',
+    of,
+  })
+  const cancelling = changingJobs(queue, 'cancelGroup', name, {
+    title: `Cancel ${plural(total, 'job')} of the ${of}?`,
+    text: `${count(waiting)} waiting, ${count(running)} running and ${count(failed)} failed jobs are deleted with their values, and the signals of the running jobs are aborted. Newer jobs stay.`,
+    verb: 'Cancel all',
+    choices: ['Keep jobs', 'Cancel jobs'],
+    of,
+    isDangerous: true,
+  })
+  return [
+    ...(paused === undefined ? [pausing] : []),
+    ...((paused ?? heldUntil) === undefined ? [] : [resuming]),
+    ...(failed > 0 ? [retrying] : []),
+    ...(total > 0 ? [cancelling] : []),
+  ]
+}
+
+/** Lists a queue's limits and groups. Renders nothing if the queue has neither. */
+export function Groups({ name }: { name: string }): ComponentChild {
+  const start = useStart()
+  const list = usePolled<GroupsView>('groups', 2000, { name, after: start.after, limit: pageSize + 1 })
+  const { groups = [], limits = {} } = list.value ?? {}
+  if (groups.length === 0 && !hasLimits(limits) && start.typed === '') return undefined
+  const next = groups[pageSize]?.name
+  const note = hasLimits(limits) ? `the queue has ${limitsText(limits)}` : undefined
+  return html`<${Section} title="Groups" note=${note} command=${{ args: ['jobs', name], flags: { groups: true } }}>
+    ${(next !== undefined || start.typed !== '') && html`<${Search} list=${start} hint="Jump to a group" />`}
+    ${answered(list, () =>
+      table({
+        rows: groups.slice(0, pageSize),
+        cells: (group, now) => ({
+          Group: html`<${GroupLink} name=${name} group=${group.name} />`,
+          ...groupCells(group, now),
+        }),
+        actions: (group) => groupActions(name, group),
+        keyOf: (group) => group.name,
+        none: start.typed === '' ? 'No group has jobs.' : 'No group names sort at or after this name.',
+      }),
+    )}
+    <${NamePages} list=${start} next=${next} />
+  <//>`
+}
