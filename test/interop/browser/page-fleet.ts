@@ -7,23 +7,28 @@ import type { PageMember, Task } from './page-member.ts'
 
 const script = fileURLToPath(new URL('./page-member.ts', import.meta.url))
 
+type Served = Pick<PageProcess, 'url' | 'mountedPort'>
+
 export class PageProcess {
   readonly name: string
   readonly url: string
+  /** The port of the application's own server, in which the dashboard is mounted too. */
+  readonly mountedPort: number
   readonly pid: number
   readonly #child: ChildProcess
 
-  private constructor(name: string, url: string, child: ChildProcess) {
+  private constructor(name: string, { url, mountedPort }: Served, child: ChildProcess) {
     this.name = name
     this.url = url
+    this.mountedPort = mountedPort
     this.pid = child.pid as number
     this.#child = child
   }
 
   static async start(member: PageMember): Promise<PageProcess> {
     const child = startProgram(script)
-    const { url } = await ask<{ readonly url: string }>(child, member)
-    return new PageProcess(member.name, url, child)
+    const served = await ask<Served>(child, member)
+    return new PageProcess(member.name, served, child)
   }
 
   /** Runs a task in the process and resolves when it has finished. */

@@ -1,8 +1,10 @@
 /** An application process that serves the dashboard on its own port and runs tasks sent by its parent. */
+import { createServer } from 'node:http'
 import { setTimeout } from 'node:timers/promises'
-import { serveOperatorPage } from 'embedded-coord/adapters/operator'
+import { operatorPage, serveOperatorPage } from 'embedded-coord/adapters/operator'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { operatorCallOf } from '../../../lib/operator/index.ts'
+import { listenOn } from '../../support/loopback.ts'
 import { giveUp } from '../../unit/operator/many-jobs.ts'
 import { openShop } from './shop.ts'
 
@@ -51,10 +53,12 @@ async function join({ name, port, peers }: PageMember): Promise<void> {
     valueEncoding: 'utf8',
   })
   const page = await serveOperatorPage(coord, { port: 0, authorize: () => 'change' })
+  const mounted = operatorPage(coord, { authorize: () => 'change' })
+  const mountedPort = await listenOn(createServer((request, response) => void mounted(request, response)))
   process.on('message', (task: Task) => {
     void run(coord, task).then((done) => tell({ done }))
   })
-  tell({ url: page.url })
+  tell({ url: page.url, mountedPort })
 }
 
 async function run(coord: Coord<string>, task: Task): Promise<string> {

@@ -16,6 +16,7 @@ import { relocate, usePageProject } from '../../repo/docs/page-project.ts'
 import { snippetOf } from '../../repo/docs/pages.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { requireProgram } from '../../support/requirements.ts'
+import { nginxWith } from './nginx.ts'
 import { Neighbour, type NeighbourOptions } from './program.ts'
 
 const secret = 'for this test only'
@@ -26,19 +27,6 @@ function configured(file: string, port: number, application: number): string {
   for (const given of ['8080', '3000']) assert.ok(text.includes(given), file)
   return text.replaceAll('8080', `${port}`).replaceAll('3000', `${application}`)
 }
-
-const nginxWith = (port: number, site: string, files: NeighbourOptions['files'] = {}): NeighbourOptions => ({
-  program: 'nginx',
-  port,
-  files: {
-    ...files,
-    'nginx.conf': `daemon off; pid FOLDER/pid; error_log stderr; events {}
-http { access_log off; client_body_temp_path FOLDER/a; proxy_temp_path FOLDER/b; fastcgi_temp_path FOLDER/c;
-uwsgi_temp_path FOLDER/d; scgi_temp_path FOLDER/e;
-${site} }`,
-  },
-  args: (folder) => ['-c', `${folder}/nginx.conf`, '-e', 'stderr'],
-})
 
 const proxies: Readonly<Record<string, (port: number, application: number) => NeighbourOptions>> = {
   nginx: (port, application) => nginxWith(port, configured('nginx-site.conf', port, application)),
