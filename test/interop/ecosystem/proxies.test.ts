@@ -99,7 +99,7 @@ for (const [name, optionsOf] of Object.entries(proxies))
 
 describe('the manual’s `serveClients` behind nginx with TLS', () => {
   const project = usePageProject()
-  const block = (index: number): string => snippetOf('docs/operations/proxies.md', '`serveClients` behind nginx', index)
+  const block = (index: number): string => snippetOf('docs/operations/tls.md', '`serveClients` behind nginx', index)
 
   it('confines a client with a valid token to its root, and rejects other clients', async function () {
     requireProgram(this, 'nginx')
@@ -128,7 +128,7 @@ describe('the manual’s `serveClients` behind nginx with TLS', () => {
     requireProgram(this, 'nginx')
     const [port = 0, application = 0] = await freePorts(2)
     const own = (index: number): string =>
-      snippetOf('docs/operations/proxies.md', 'Client certificates and Basic authentication', index)
+      snippetOf('docs/operations/tls.md', 'Client certificates and Basic authentication', index)
     await project.start(`import { joinEnsemble } from 'embedded-coord'
       const coord = await joinEnsemble()
       const isValid = async (token) => token === 'valid'

@@ -8,7 +8,7 @@ for (const [page, count] of [
   ['docs/guides/frameworks.md', 2],
   ['docs/operations/production.md', 2],
   ['docs/operations/containers.md', 1],
-  ['docs/operations/proxies.md', 1],
+  ['docs/operations/tls.md', 1],
 ] as const)
   describe(page, () => {
     const blocks = [...textOf(page).matchAll(/\]\((\.\.\/\.\.\/examples\/[^)]+)\):\n\n```\w+\n(.*?)^```$/gms)]
