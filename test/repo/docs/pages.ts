@@ -32,6 +32,7 @@ export const pages: readonly string[] = readdirSync(root, { encoding: 'utf8' })
     'test/simulation/search/README.md',
     'test/simulation/world/README.md',
     'benchmarks/README.md',
+    'benchmarks/results/comparisons.md',
   )
   .filter((name) => name.endsWith('.md') && existsSync(join(root, name)))
 export const textOf = (page: string): string => readFileSync(join(root, page), 'utf8')
