@@ -1,6 +1,6 @@
 /**
  * Keeps retired terms out of the code. Only terms without a legitimate use are listed, so that nobody is pushed into a
- * paraphrase. docs/reference/glossary.md and lib/GLOSSARY.md have the current terms.
+ * paraphrase. lib/GLOSSARY.md has the current terms.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
