@@ -23,8 +23,11 @@ import {
 } from './walk-tree.ts'
 
 export interface CopyCounts {
+  /** The number of nodes that were created. */
   created: number
+  /** The number of nodes that were changed. */
   changed: number
+  /** The number of nodes that were already identical. */
   unchanged: number
   /** The number of ephemeral nodes that were skipped. */
   ephemeral: number

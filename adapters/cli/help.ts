@@ -1,5 +1,6 @@
 /** Generates usage lines and help from the command declarations. */
 import { type Argument, type CommandInfo, type Commands, type Form, flagsOf, type Options } from './command.ts'
+import { details } from './help-details.ts'
 
 /** The column at which help text wraps, chosen to fit narrow terminals. */
 const width = 60
@@ -21,7 +22,9 @@ export const commonOptions: Options = {
   cert: { value: 'FILE', help: 'the client certificate, if the members or the server of --url require one' },
   key: { value: 'FILE', help: 'the private key of the client certificate' },
   timeout: { value: 'SECONDS', help: 'how long to wait for each member to respond. Default: 3' },
-  json: { help: 'prints JSON: one object, or one line for each event' },
+  json: {
+    help: 'prints JSON: one object, or one line for each event. The type JsonOutput in embedded-coord/adapters/cli describes the fields',
+  },
   help: { short: 'h', help: 'explains the command' },
 }
 
@@ -72,8 +75,15 @@ export function helpOf(name: string, info: CommandInfo): string {
     const applicable = info.forms.length > 1 && flags.length > 0 ? wrapped(`options: ${flags.join(' ')}`, 2) : []
     return [`embedded-coord ${usageOf(name, form)}`, ...wrapped(form.summary, 2), ...applicable]
   })
+  const paragraphs = (details[name] ?? []).flatMap((text) => ['', ...wrapped(text, 0)])
   const options = optionLines(flagsOf(info))
-  return [...forms, ...(options.length === 0 ? [] : ['', 'Options:', ...options]), '', ...commonLines()].join('\n')
+  return [
+    ...forms,
+    ...paragraphs,
+    ...(options.length === 0 ? [] : ['', 'Options:', ...options]),
+    '',
+    ...commonLines(),
+  ].join('\n')
 }
 
 export function generalHelp(commands: Commands): string {

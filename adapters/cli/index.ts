@@ -6,6 +6,32 @@ import type { CliAdapters } from './command.ts'
 import { UsageError } from './exits.ts'
 import { runAsProcess } from './process.ts'
 
+export type { PathHistory, RecentAction } from '../../lib/operator/actions.ts'
+export type { ChangeView, History } from '../../lib/operator/audit-log.ts'
+export type { ChangeReport } from '../../lib/operator/change-report.ts'
+export type { GroupsView } from '../../lib/operator/job-groups.ts'
+export type { JobsSummary, JobsView } from '../../lib/operator/job-lists.ts'
+export type { JobView } from '../../lib/operator/job-view.ts'
+export type {
+  ChildView,
+  ContenderView,
+  EventView,
+  FreeResult,
+  LockList,
+  LockView,
+  NodeView,
+  ProcessList,
+  ProcessSum,
+  SessionList,
+  SessionView,
+  StatView,
+} from '../../lib/operator/shapes.ts'
+export type { Usage } from '../../lib/operator/usage.ts'
+export type { QueueView, WorkersView } from '../../lib/operator/work.ts'
+export type { ConfigurationOverview } from '../../lib/recipes/overviews/configuration.ts'
+export type { ScheduleOverview } from '../../lib/recipes/overviews/schedule.ts'
+export type { ServiceOverview } from '../../lib/recipes/overviews/service.ts'
+export type * from './json-output.ts'
 export type { CliAdapters }
 
 /**

@@ -9,6 +9,7 @@ import { below, nameOf } from '../recipes/common/paths.ts'
 import type { PartOptions } from './parts.ts'
 
 interface Totals {
+  /** The number of nodes. */
   nodes: number
   /** The total length of the nodes' names and values. */
   bytes: number
@@ -18,6 +19,7 @@ interface Totals {
 
 /** The size of a node together with its descendants. */
 interface SubtreeUsage extends Readonly<Totals> {
+  /** The subtree's root. */
   readonly path: string
 }
 

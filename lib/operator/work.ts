@@ -27,6 +27,7 @@ export type OwnerOf = (session: bigint | undefined) => ProcessView
 type Owned<T> = Omit<T, 'session'> & ProcessView
 
 export interface QueueView extends Omit<QueueOverview, 'items'> {
+  /** The first items, in queue order. A taken item has the `session` and process of its consumer. */
   readonly items: readonly (Owned<QueueItemOverview> & { readonly session: string | undefined })[]
 }
 
@@ -35,7 +36,9 @@ export interface QueueView extends Omit<QueueOverview, 'items'> {
  * when several processes share a member.
  */
 export interface WorkersView extends Omit<WorkersOverview, 'tasks' | 'workers'> {
+  /** The workers, which can be fewer than `workerCount`. */
   readonly workers: readonly Owned<WorkerOverview>[]
+  /** The failed tasks, and then the longest-running tasks. */
   readonly tasks: readonly TaskView[]
 }
 

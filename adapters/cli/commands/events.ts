@@ -1,15 +1,13 @@
 /** The `events` command, which lists recent member events and operator actions. */
 
 import { maxOf } from '../../../lib/base/arrays.ts'
-import type { EventView } from '../../../lib/operator/shapes.ts'
 import { setTimeout } from '../../../lib/system/ambient.ts'
 import type { Run } from '../command.ts'
+import type { MemberEvent } from '../json-output.ts'
 import { safe, timeText } from '../text.ts'
 import { whyText } from './history.ts'
 
 const followMs = 500
-
-type MemberEvent = Omit<EventView, 'kind'> & { readonly member: string; readonly kind: EventView['kind'] | 'operator' }
 
 export const events: Run = async ({ args: [name], flags, ensemble, json, print, note }) => {
   const members =

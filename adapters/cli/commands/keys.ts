@@ -4,6 +4,7 @@ import { below, nodeName } from '../../../lib/recipes/common/paths.ts'
 import { keyOfName, nameOfKey, storesPath } from '../../../lib/recipes/key-value/key-names.ts'
 import type { Invocation, Run } from '../command.ts'
 import { UsageError } from '../exits.ts'
+import type { KeySummary, StoreSummary } from '../json-output.ts'
 import { safe, table, timeText } from '../text.ts'
 import { changeTimeoutMs, reasonIn } from './change.ts'
 import { childrenOf } from './tree.ts'
@@ -27,7 +28,7 @@ function pathOf(store: string): string {
 
 async function listStores({ ensemble, json, print, note }: Invocation): Promise<void> {
   const { address } = await ensemble.bestToRead(note)
-  const stores: { readonly name: string; readonly keys: number }[] = []
+  const stores: StoreSummary[] = []
   try {
     for await (const { name, numChildren } of childrenOf(ensemble, address, storesPath))
       stores.push({ name, keys: numChildren })
@@ -42,7 +43,7 @@ async function listStores({ ensemble, json, print, note }: Invocation): Promise<
 
 async function listKeys({ ensemble, json, print, note }: Invocation, path: string): Promise<void> {
   const { address } = await ensemble.bestToRead(note)
-  const found: { readonly key: string; readonly bytes: number; readonly expires: boolean; readonly at: number }[] = []
+  const found: KeySummary[] = []
   for await (const { name, dataLength, mode, mtime } of childrenOf(ensemble, address, path)) {
     const key = keyOfName(name)
     if (key !== undefined) found.push({ key, bytes: dataLength, expires: mode === 'persistent-ttl', at: mtime })

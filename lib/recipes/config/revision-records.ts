@@ -54,6 +54,7 @@ export interface Author {
    * Who made the change: an operator, or the name and pid of a process. Undefined in records written by older releases.
    */
   readonly by?: string | undefined
+  /** The reason that the author gave. */
   readonly reason?: string | undefined
 }
 

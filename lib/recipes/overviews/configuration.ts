@@ -8,9 +8,11 @@ import { type Revision, Revisions } from '../config/revisions.ts'
 import type { RollOutAudience } from '../config/rollout.ts'
 
 export interface ConfigurationOverview {
+  /** The configuration's path. */
   readonly path: string
   /** The revisions available for rollback, oldest first. */
   readonly revisions: readonly Revision[]
+  /** The open rollout: who receives it, the keys that it changes, and when it began. */
   readonly rollOut:
     | { readonly audience: RollOutAudience; readonly keys: readonly string[]; readonly since: number }
     | undefined

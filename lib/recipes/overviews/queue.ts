@@ -9,9 +9,11 @@ import { hasLongSequence, listInOrder } from '../queues/item-order.ts'
 import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from '../queues/queue-tree.ts'
 
 export interface QueueOverview {
+  /** The queue's path. */
   readonly path: string
   /** The number of items that are ready for delivery and that no consumer has taken. */
   readonly waiting: number
+  /** The number of items that consumers hold. */
   readonly taken: number
   /** The number of items that are not due yet. */
   readonly delayed: number
@@ -28,11 +30,13 @@ export interface QueueItemOverview {
   readonly id: string
   /** When the item was enqueued or became due. For an item that is still delayed, when it will be due. */
   readonly at: number
+  /** Whether the item is ready for delivery, held by a consumer, or not due yet. */
   readonly state: 'waiting' | 'taken' | 'delayed'
   /** The number of deliveries so far. More than 1 means that a previous consumer died or released the item. */
   readonly attempts: number
   /** The session of the consumer that holds the item. */
   readonly session: bigint | undefined
+  /** When a consumer took the item. */
   readonly takenAt: number | undefined
 }
 

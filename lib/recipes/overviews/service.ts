@@ -10,19 +10,24 @@ import { drainsIn } from '../services/drains.ts'
 import { instanceOf, type ServiceInstance } from '../services/service-instance.ts'
 
 export interface ServiceOverview {
+  /** The service's path. */
   readonly path: string
+  /** The service's name. */
   readonly name: string
   /** The total number of instances. `instances` may list fewer. */
   readonly total: number
   /** The number of those that take no requests. A member of 0.13.0 omits it. */
   readonly draining?: number
+  /** The listed instances. */
   readonly instances: readonly InstanceOverview[]
 }
 
 interface InstanceOverview extends ServiceInstance {
   /** Set if only the application has drained the instance, so that an operator cannot resume it. */
   readonly isSelfDrained?: true
+  /** When the instance registered. */
   readonly since: number
+  /** The process that registered it. */
   readonly process: ProcessRecord
 }
 

@@ -40,8 +40,11 @@ export type Range = readonly [first: number, last: number]
 
 /** When, by whom and why a schedule was paused. */
 export interface SchedulePause {
+  /** When the schedule was paused. */
   readonly since: number
+  /** The operator who paused it. */
   readonly by?: string | undefined
+  /** The reason that the operator gave. */
   readonly reason?: string | undefined
 }
 

@@ -146,8 +146,8 @@ describe('the manual’s programs for other products', () => {
       project.start(join(2)),
     ])
     const [silent = '', who = '', failed = '', value = ''] = snippetOf(
-      'docs/reference/json-output.md',
-      '# JSON output',
+      'docs/reference/commands.md',
+      'JSON output',
     ).split('\n')
     const options = { cwd: project.folder(), env: { ...process.env, COORD_PEERS: peers.join() } }
     const run = async (command: string): Promise<string> => (await promisify(exec)(command, options)).stdout

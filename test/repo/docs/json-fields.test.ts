@@ -1,50 +1,84 @@
-/** docs/reference/json-output.md documents every field that `--json` prints and that the dashboard receives. */
+/** The type `JsonOutput` documents every field that `--json` prints and that the dashboard receives. */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import ts from 'typescript-5.9'
+import type { JsonOutput } from '../../../adapters/cli/index.ts'
 import { run } from '../../../adapters/cli/run.ts'
 import { serveOperatorPage } from '../../../adapters/operator/index.ts'
 import { type Coord, joinEnsemble, READ_ACL } from '../../../lib/index.ts'
 import type { JobRun } from '../../../lib/recipes/jobs/jobs.ts'
 import { until } from '../../integration/sockets/fixture.ts'
-import { textOf } from './pages.ts'
+import { root } from './pages.ts'
 
-/** Maps each field name to whether the field is always present. */
-type Fields = ReadonlyMap<string, boolean>
+/** Reads the declaration of `JsonOutput`, and compares values with it. */
+class Declared {
+  readonly #checker: ts.TypeChecker
+  readonly #outputs: ReadonlyMap<string, ts.Type>
 
-const codesIn = (text: string): string[] => [...text.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
-
-/**
- * Returns the documented fields of each object, keyed by a command and a jq path into its output. The line above a
- * table names its objects. A row can list the fields of a nested object, as `{ name, pid? }`.
- */
-function documented(): ReadonlyMap<string, Fields> {
-  const objects = new Map<string, Map<string, boolean>>()
-  const add = (name: string, field: string): void => {
-    const fields = objects.get(name) ?? new Map<string, boolean>()
-    objects.set(name, fields.set(field.replaceAll(/[[\]?]/g, ''), !field.endsWith('?')))
+  constructor() {
+    const file = join(root, 'adapters/cli/json-output.ts')
+    const options = { strict: true, module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true, types: [] }
+    const program = ts.createProgram([file], options)
+    const checker = program.getTypeChecker()
+    const module = checker.getSymbolAtLocation(program.getSourceFile(file) as ts.SourceFile) as ts.Symbol
+    const type = checker.getDeclaredTypeOfSymbol(checker.tryGetMemberInModuleExports('JsonOutput', module) as ts.Symbol)
+    this.#checker = checker
+    this.#outputs = new Map(type.getProperties().map((output) => [output.name, checker.getTypeOfSymbol(output)]))
   }
-  const addRow = (name: string, row: string): void => {
-    const [, fields = '', meaning = ''] = row.split('|')
-    const nested = /`\{ (.*?) \}`/.exec(meaning)?.[1]?.split(', ') ?? []
-    for (const field of codesIn(fields)) {
-      if (!field.includes('.')) add(name, field)
-      for (const inner of nested) add(`${name}${name.includes('.') ? '' : ' '}.${field.replace('?', '')}`, inner)
+
+  /** Returns the fields without a doc comment. The field of an inline type is described by the field that contains it. */
+  undocumented(): string[] {
+    const types = new Set(this.#outputs.values())
+    const found: string[] = []
+    for (const type of types) {
+      if (type.isUnion()) for (const one of type.types) types.add(one)
+      else if (this.#checker.isArrayLikeType(type)) types.add(type.getNumberIndexType() as ts.Type)
+      else if (isObjectType(type))
+        for (const field of type.getProperties()) {
+          const owner = field.declarations?.[0]?.parent
+          if (owner && ts.isInterfaceDeclaration(owner) && field.getDocumentationComment(this.#checker).length === 0)
+            found.push(`${owner.name.text}.${field.name}`)
+          types.add(this.#checker.getTypeOfSymbol(field))
+        }
     }
+    return found
   }
-  const tables = textOf('docs/reference/json-output.md').matchAll(/^\*\*.*\*\* \((.*)\):\n\n((?:\|.*\n)+)/gm)
-  for (const [, names = '', rows = ''] of tables)
-    for (const name of codesIn(names)) for (const row of rows.split('\n')) addRow(name, row)
-  return objects
+
+  /** Returns the fields of a command's output that are not declared, and the required fields that it lacks. */
+  problemsOf(command: keyof JsonOutput, value: unknown): string[] {
+    return this.#problems(this.#outputs.get(command) as ts.Type, value, `${command} `)
+  }
+
+  #problems(type: ts.Type, value: unknown, place: string): string[] {
+    if (typeof value !== 'object' || value === null) return []
+    const forms = alternativesOf(type).filter(isObjectType)
+    if (forms.length === 0) return [`${place} is not declared as an object`]
+    const problems = forms.map((form) => this.#problemsOfObject(form, value, place))
+    return problems.sort((a, b) => a.length - b.length)[0] ?? []
+  }
+
+  #problemsOfObject(type: ts.Type, value: object, place: string): string[] {
+    const element = type.getNumberIndexType()
+    if (Array.isArray(value))
+      return element ? value.flatMap((one) => this.#problems(element, one, `${place}[]`)) : [`${place} is an array`]
+    // The application defines the fields of a record, such as the `meta` of a service.
+    if (type.getStringIndexType() !== undefined) return []
+    const fields = new Map(type.getProperties().map((field) => [field.name, this.#checker.getTypeOfSymbol(field)]))
+    const absent = [...fields].filter(([name, field]) => !Object.hasOwn(value, name) && !mayBeUndefined(field))
+    return [
+      ...absent.map(([name]) => `${place}.${name} is absent`),
+      ...Object.entries(value).flatMap(([name, inner]) => {
+        const field = fields.get(name)
+        return field ? this.#problems(field, inner, `${place}.${name}`) : `${place}.${name} is not declared`
+      }),
+    ]
+  }
 }
 
-function* objectsIn(command: string, value: unknown, place = ''): Generator<readonly [name: string, object: object]> {
-  if (Array.isArray(value)) for (const one of value) yield* objectsIn(command, one, `${place || '.'}[]`)
-  else if (typeof value === 'object' && value !== null) {
-    yield [`${command} ${place}`.trimEnd(), value]
-    // The `meta` field of a service is application-defined.
-    for (const [field, inner] of Object.entries(value))
-      if (field !== 'meta') yield* objectsIn(command, inner, `${place}.${field}`)
-  }
-}
+const alternativesOf = (type: ts.Type): ts.Type[] => (type.isUnion() ? type.types : [type])
+const isObjectType = (type: ts.Type): boolean => (type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)) !== 0
+const mayBeUndefined = (type: ts.Type): boolean =>
+  alternativesOf(type).some(({ flags }) => flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Unknown))
 
 /** Creates an example of each kind of object in each state. */
 async function begin(coord: Coord<unknown>): Promise<readonly string[]> {
@@ -92,13 +126,15 @@ async function begin(coord: Coord<unknown>): Promise<readonly string[]> {
 
 describe('CLI and dashboard JSON output @slow', () => {
   let coord: Coord<unknown>
-  const seen: (readonly [name: string, object: object])[] = []
+  let declared: Declared
+  const seen: (readonly [name: keyof JsonOutput, value: unknown])[] = []
 
   before(async () => {
+    declared = new Declared()
     coord = await joinEnsemble({ name: 'orders-1', listen: { port: 0 }, storage: 'memory', valueEncoding: 'json' })
     const ids = await begin(coord)
     const page = await serveOperatorPage(coord, { port: 0, authorize: () => 'look' })
-    const print = async (name: string, ...words: readonly string[]): Promise<void> => {
+    const print = async (name: keyof JsonOutput, ...words: readonly string[]): Promise<void> => {
       let printed = ''
       await run(
         [...words, '--json'],
@@ -108,12 +144,16 @@ describe('CLI and dashboard JSON output @slow', () => {
           error: (text) => assert.fail(text),
         },
       )
-      for (const line of printed.trimEnd().split('\n')) seen.push(...objectsIn(name, JSON.parse(line)))
+      for (const line of printed.trimEnd().split('\n')) seen.push([name, JSON.parse(line)])
     }
     /** Fetches a dashboard view, which must have the same fields as the command's output. */
-    const show = async (name: string, ask: string, query: Readonly<Record<string, string>> = {}): Promise<void> => {
+    const show = async (
+      name: keyof JsonOutput,
+      ask: string,
+      query: Readonly<Record<string, string>> = {},
+    ): Promise<void> => {
       const response = await fetch(`${page.url}?${new URLSearchParams({ ask, ...query }).toString()}`)
-      seen.push(...objectsIn(name, await response.json()))
+      seen.push([name, await response.json()])
     }
     await print('set PATH', 'set', '/config/limit', '5', '--reason', 'spam').catch(() => {})
     await print('create PATH', 'create', '/config/limit', '5')
@@ -121,10 +161,11 @@ describe('CLI and dashboard JSON output @slow', () => {
     await print('rm PATH', 'rm', '/config/limit')
     await coord.create('/read-only', undefined, { acl: READ_ACL })
     await print('inherit-acl PATH', 'inherit-acl', '/read-only')
-    for (const command of ['status', 'why', 'who', 'sessions', 'processes', 'events', 'history', 'jobs'])
+    for (const command of ['status', 'why', 'who', 'sessions', 'processes', 'events', 'history', 'jobs'] as const)
       await print(command, command)
-    for (const command of ['can-stop', 'voters', 'ls', 'tree', 'du']) await print(command, command)
-    for (const command of ['queues', 'schedules', 'workers', 'services', 'config']) await print(command, command)
+    for (const command of ['can-stop', 'voters', 'ls', 'tree', 'du'] as const) await print(command, command)
+    for (const command of ['queues', 'schedules', 'workers', 'services', 'config'] as const)
+      await print(command, command)
     await coord.keyValue('codes').add('ann')
     await print('keys', 'keys')
     await print('keys NAME', 'keys', 'codes')
@@ -135,7 +176,7 @@ describe('CLI and dashboard JSON output @slow', () => {
     for (const id of ids) await print('jobs NAME ID', 'jobs', 'mails', id)
     await print('jobs NAME', 'jobs', 'orders')
     await print('jobs NAME ID', 'jobs', 'orders', 'order')
-    await print('jobs NAME ACTION', 'jobs', 'mails', 'retry')
+    await print('ACTION', 'jobs', 'mails', 'retry')
     await print('free PATH', 'free', '/locks/ledger')
     for (const [name, ask, query] of [
       ['who', 'locks'],
@@ -148,24 +189,25 @@ describe('CLI and dashboard JSON output @slow', () => {
     ] as const)
       await show(name, ask, query)
     const atWork = (await (await fetch(`${page.url}?ask=work`)).json()) as Readonly<Record<string, unknown>>
-    for (const kind of ['queues', 'schedules', 'workers', 'services']) seen.push(...objectsIn(kind, atWork[kind]))
+    for (const kind of ['queues', 'schedules', 'workers', 'services'] as const) seen.push([kind, atWork[kind]])
     await page.close()
   })
 
   after(() => coord.close())
 
-  it('contains only documented fields, and always includes the required fields', () => {
-    const known = documented()
-    const problems = new Set<string>()
-    for (const [name, object] of seen) {
-      const fields = known.get(name)
-      if (fields === undefined) problems.add(`${name} has no row: ${Object.keys(object).join()}`)
-      for (const field of Object.keys(object)) {
-        if (fields?.has(field) === false) problems.add(`${name}: ${field} is not documented`)
-      }
-      for (const [field, isAlways] of fields ?? [])
-        if (isAlways && !Object.hasOwn(object, field)) problems.add(`${name}: ${field} is absent`)
-    }
+  it('contains only declared fields, and always includes the required fields', () => {
+    const problems = new Set(seen.flatMap(([name, value]) => declared.problemsOf(name, value)))
     assert.deepEqual([...problems].sort(), [])
+  })
+
+  it('is compared with the declarations in both directions', () => {
+    assert.deepEqual(declared.problemsOf('keys', [{ name: 'codes', size: 1 }]), [
+      'keys [].keys is absent',
+      'keys [].size is not declared',
+    ])
+  })
+
+  it('has a doc comment for every field', () => {
+    assert.deepEqual(declared.undocumented(), [])
   })
 })

@@ -6,6 +6,7 @@ import { commands } from '../../../../adapters/cli/commands.ts'
 import { Ensemble } from '../../../../adapters/cli/ensemble.ts'
 import { UsageError } from '../../../../adapters/cli/exits.ts'
 import { usageOf } from '../../../../adapters/cli/help.ts'
+import { details } from '../../../../adapters/cli/help-details.ts'
 import { parse, validate } from '../../../../adapters/cli/parse.ts'
 import { timeIn } from '../../../../adapters/cli/times.ts'
 import { runCli } from '../run-cli.ts'
@@ -89,6 +90,13 @@ describe('CLI help', () => {
     const lines = (await runCli(['--help'], {})).out.split('\n')
     for (const [name, { forms }] of Object.entries(commands))
       for (const form of forms) assert.ok(lines.includes(`  ${usageOf(name, form)}`), usageOf(name, form))
+  })
+
+  it("prints a command's limits and rare cases with --help", async () => {
+    for (const [name, paragraphs] of Object.entries(details)) {
+      const text = (await runCli([name, '--help'], {})).out.replaceAll('\n', ' ')
+      for (const paragraph of paragraphs) assert.ok(text.includes(paragraph), `${name}: ${paragraph}`)
+    }
   })
 
   it('suggests the closest command when a command name is misspelled', async () => {
