@@ -75,7 +75,10 @@ const nothing: LastGrant = { validMs: 0, uses: 0 }
 
 type Change = Pick<Stat, 'mtime' | 'mzxid'>
 
-type Answer = Omit<RateLimitAnswer, 'giveBack'>
+interface Answer extends Omit<RateLimitAnswer, 'giveBack'> {
+  /** When the permit was recorded, on the leader's clock. */
+  readonly grantedAt?: number
+}
 
 /** Estimates the leader's clock from the mtime of this client's last write. */
 class LeaderTime {
@@ -120,7 +123,7 @@ interface Found {
   readonly usage: Usage
 }
 
-/** A client's state for one key and period: its prefetched permits and the calls that are waiting for more. */
+/** A client's state for one key, period and limit: its prefetched permits and the calls that are waiting for more. */
 class Key {
   readonly #context: RecipeContext
   readonly #path: string
@@ -128,6 +131,8 @@ class Key {
   #left = 0
   /** When the prefetched permits expire, on the local monotonic clock. */
   #until = 0
+  /** When the last batch was recorded, on the leader's clock. */
+  #grantedAt = 0
   /** The number of permits used from the last batch that this client obtained. */
   #used = 0
   /** The number of pending `use` calls. */
@@ -142,7 +147,8 @@ class Key {
   /** Whether the last read found the node as this client had written it, so that the next write can skip its read. */
   #isOnlyWriter = false
   #refilling: Promise<number | undefined> | undefined
-  #refunded = 0
+  /** The times at which the permits of the pending refunds were recorded. */
+  #refunded: number[] = []
   #refunding: Promise<void> | undefined
   /**
    * The minimum lifetime of the next batch of permits. It is raised when writes are slow, so that the permits do not
@@ -157,7 +163,7 @@ class Key {
   }
 
   isIdle(now: number): boolean {
-    return this.#requesting === 0 && this.#queued === 0 && this.#refunded === 0 && this.#until < now
+    return this.#requesting === 0 && this.#queued === 0 && this.#refunded.length === 0 && this.#until < now
   }
 
   /** Takes a permit if one is available. */
@@ -169,7 +175,7 @@ class Key {
         if (this.#useLeft()) {
           const remaining = Math.max(0, options.limit - this.#window.uses + this.#left)
           const resetMs = Math.max(1, Math.ceil(this.#window.resetAt - this.#context.clock.now()))
-          return { isGranted: true, remaining, resetMs }
+          return { isGranted: true, remaining, resetMs, grantedAt: this.#grantedAt }
         }
         if (isSwitching(this.#context)) {
           await untilSwitched(this.#context, signal)
@@ -213,13 +219,13 @@ class Key {
   }
 
   /** Refunds one permit. Concurrent refunds are batched into one write. */
-  async giveBack({ perMs }: RateLimitOptions): Promise<void> {
-    this.#refunded += 1
+  async giveBack({ perMs }: RateLimitOptions, grantedAt: number): Promise<void> {
+    this.#refunded.push(grantedAt)
     this.#refunding ??= this.#forgetUses(perMs).finally(() => {
       this.#refunding = undefined
-      // Reset the number of pending refunds. It is already 0 if the write succeeded. If the write failed, every caller
-      // receives the error and may retry, so keeping the count could refund those permits twice.
-      this.#refunded = 0
+      // Forget the pending refunds. None is left if the write succeeded. If the write failed, every caller receives
+      // the error and may retry, so keeping them could refund those permits twice.
+      this.#refunded = []
     })
     await this.#refunding
   }
@@ -230,12 +236,14 @@ class Key {
   }
 
   async #forgetUses(perMs: number): Promise<void> {
-    while (this.#refunded > 0) {
-      const count = this.#refunded
+    while (this.#refunded.length > 0) {
+      const times = [...this.#refunded]
       const found = await this.#read()
-      const slices = found.usage.get(perMs)
-      if (slices && (await this.#write(without(slices, count), nothing, perMs, found)) === undefined) continue
-      this.#refunded -= count
+      const slices = found.usage.get(perMs) ?? []
+      const left = without(slices, times)
+      const count = usesOf(slices) - usesOf(left)
+      if (count > 0 && (await this.#write(left, nothing, perMs, found)) === undefined) continue
+      this.#refunded.splice(0, times.length)
       this.#window.uses = Math.max(this.#left, this.#window.uses - count)
     }
   }
@@ -291,7 +299,7 @@ class Key {
         await write(known)
         continue
       }
-      const counting = leaderNow === undefined ? known : countingAt(known, now, perMs, isFixed)
+      const counting = countingAt(known, now, perMs, isFixed)
       const free = limit - usesOf(counting)
       const corrected = isFixed || free < 1 ? withoutFuture(counting, now) : undefined
       if (corrected !== undefined) {
@@ -313,7 +321,10 @@ class Key {
       this.#used = 0
       // In a fixed window, a late reply must not make its calls count twice.
       this.#until = (isFixed ? ended : began) + validMs
-      const slices = [...counting, { from: stat.mtime, until: stat.mtime + validMs, uses }]
+      this.#grantedAt = stat.mtime
+      // The write has shown the leader's time, by which more permits of a sliding window may have expired.
+      const earlier = isFixed ? counting : countingAt(counting, stat.mtime, perMs)
+      const slices = [...earlier, { from: stat.mtime, until: stat.mtime + validMs, uses }]
       this.#window = { uses: usesOf(slices), resetAt: ended + resetMsAt(slices, stat.mtime, perMs, isFixed) }
       return undefined
     }
@@ -358,7 +369,7 @@ export class ZooKeeperRateLimit {
   /** Implements `RateLimit.use`. Only one permit per call is supported. */
   async use(key: string, uses: number, limit: number, signal: AbortSignal | undefined): Promise<RateLimitAnswer> {
     if (uses > 1) throw new CoordError('COORD_UNIMPLEMENTED', 'the uses option must be 1 on ZooKeeper servers')
-    const { isGranted, remaining, resetMs } =
+    const { isGranted, remaining, resetMs, grantedAt }: Answer =
       limit > 0
         ? await this.#keyOf(key).use(this.#options, signal)
         : { ...(await this.status(key)), isGranted: false, remaining: 0 }
@@ -366,7 +377,7 @@ export class ZooKeeperRateLimit {
     const refund = async (): Promise<void> => {
       if (isBack) return
       isBack = true
-      await this.giveBack(key)
+      await this.giveBack(key, grantedAt)
     }
     return { isGranted, remaining, resetMs, giveBack: refund }
   }
@@ -381,9 +392,9 @@ export class ZooKeeperRateLimit {
     await this.#keyOf(key).waitForUse(this.#options, options.signal)
   }
 
-  /** Refunds one permit of a key. */
-  async giveBack(key = 'all'): Promise<void> {
-    await this.#keyOf(key).giveBack(this.#options)
+  /** Refunds one permit of a key, by default the newest. */
+  async giveBack(key = 'all', grantedAt: number = Number.POSITIVE_INFINITY): Promise<void> {
+    await this.#keyOf(key).giveBack(this.#options, grantedAt)
   }
 
   /** Refunds all permits of a key. */
@@ -406,7 +417,9 @@ export class ZooKeeperRateLimit {
       known.sweptAt = now
       for (const [id, state] of known.keys) if (state.isIdle(now)) known.keys.delete(id)
     }
-    const id = `${this.#options.perMs} ${this.#options.isFixed === true} ${path}`
+    // Calls share their batches of permits only if the same limit applies to them.
+    const { limit, perMs, isFixed = false } = this.#options
+    const id = `${limit} ${perMs} ${isFixed} ${path}`
     const state = known.keys.get(id) ?? new Key(this.#context, path, known.time)
     known.keys.set(id, state)
     return state

@@ -136,13 +136,15 @@ export function withoutFuture(slices: readonly Slice[], now: number): Slice[] | 
   return slices.map(({ from, until, uses }) => ({ from: Math.min(from, now), until: Math.min(until, now), uses }))
 }
 
-/** Removes `count` permits from the slices, newest first. */
-export function without(slices: readonly Slice[], count: number): Slice[] {
-  let rest = count
-  const left = slices.toReversed().map((slice) => {
-    const taken = Math.min(rest, slice.uses)
-    rest -= taken
-    return { ...slice, uses: slice.uses - taken }
-  })
-  return left.filter(({ uses }) => uses > 0).reverse()
+/**
+ * Removes one permit for each of the `times` at which one was granted. It never removes a later permit, because the
+ * refund of a slow call would then free more than that call has taken.
+ */
+export function without(slices: readonly Slice[], times: readonly number[]): Slice[] {
+  const left = slices.map((slice) => ({ ...slice }))
+  for (const time of times) {
+    const slice = left.findLast(({ from, uses }) => from <= time && uses > 0)
+    if (slice !== undefined) slice.uses -= 1
+  }
+  return left.filter(({ uses }) => uses > 0)
 }

@@ -31,6 +31,68 @@ describe("the rate limit for ZooKeeper's servers", () => {
     assert.equal(mostIn(times, options.perMs), options.limit)
   })
 
+  it('holds its limit after a long time in which each process has made only one call @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const options = { limit: 110, perMs: 10_000 }
+    const times: number[] = []
+    for (let call = 0; call < 230; call += 1) {
+      const context = { ...ensemble.coords[0].recipeContext(), owner: {} }
+      if (await ensemble.until(new ZooKeeperRateLimit(context, 'api', options).tryTake('ann'))) times.push(ensemble.now)
+      if (call < 105) await ensemble.advance(600)
+    }
+    // A permit counts for a second longer than the period, which holds back two of the earlier calls' permits.
+    assert.equal(mostIn(times, options.perMs), options.limit - 2)
+  })
+
+  it('does not count expired permits in its answer to the first call after a pause', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 5, perMs: 1000 })
+    for (let call = 0; call < 3; call += 1) {
+      const { remaining, resetMs } = await ensemble.until(limit.use('ann', 1, 5, undefined))
+      assert.deepEqual([remaining, resetMs >= 1000], [4, true])
+      await ensemble.advance(3000)
+    }
+  })
+
+  it("applies each call's own limit to a key", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const context = ensemble.coords[0].recipeContext()
+    const take = (limit: number): Promise<boolean> =>
+      new ZooKeeperRateLimit(context, 'api', { limit, perMs: 60_000 }).tryTake('ann')
+    for (let call = 0; call < 4; call += 1) await ensemble.until(take(100))
+    assert.equal(await ensemble.until(take(2)), false)
+    await ensemble.advance(2000)
+    assert.deepEqual(await ensemble.until(Promise.all([take(2), take(100)])), [false, true])
+    await ensemble.advance(2000)
+    assert.deepEqual(await ensemble.until(Promise.all([take(100), take(2)])), [true, false])
+  })
+
+  for (const isFixed of [false, true])
+    it(`refunds nothing for a call whose permit has expired (${isFixed ? 'fixed' : 'sliding'} window)`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      const context = ensemble.coords[0].recipeContext()
+      const limit = new ZooKeeperRateLimit(context, 'api', { limit: 1, perMs: 1000, isFixed })
+      const slow = await ensemble.until(limit.use('ann', 1, 1, undefined))
+      await ensemble.advance(1500)
+      const fast = await ensemble.until(limit.use('ann', 1, 1, undefined))
+      await ensemble.until(slow.giveBack())
+      assert.deepEqual([fast.isGranted, await ensemble.until(limit.tryTake('ann'))], [true, false])
+      await ensemble.until(fast.giveBack())
+      assert.equal(await ensemble.until(limit.tryTake('ann')), true)
+    })
+
+  it("refunds a call's own permit, so that a later call still counts for a whole period", async () => {
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 2, perMs: 10_000 })
+    const take = (): Promise<boolean> => ensemble.until(limit.tryTake('ann'))
+    const early = await ensemble.until(limit.use('ann', 1, 2, undefined))
+    await ensemble.advance(9000)
+    await take()
+    await ensemble.until(early.giveBack())
+    await ensemble.advance(3000)
+    assert.deepEqual([await take(), await take()], [true, false])
+  })
+
   for (const order of ['shorter period first', 'longer period first'])
     it(`enforces two limits that share a name but differ in period (${order})`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1 })
