@@ -32,7 +32,9 @@ describe('file discovery', () => {
 
   it('accepts UTF-8 with byte order marks and CR or CRLF line endings, and rejects other encodings', async () => {
     const text = 'ws://a:7400\r\nws://b:7400 # größer\r\n'
-    for (const saved of [`\ufeff${text}`, text.replaceAll('\n', ''), text.replace(/^ws/gm, '\ufeffws')]) {
+    // U+FFFD is valid UTF-8. An editor leaves it when it converts a file whose encoding it has mistaken.
+    const converted = text.replace('öß', '\ufffd\ufffd')
+    for (const saved of [`\ufeff${text}`, converted, text.replaceAll('\n', ''), text.replace(/^ws/gm, '\ufeffws')]) {
       await writeFile(file, saved)
       assert.deepEqual(await fileDiscovery(file).find(signal), ['ws://a:7400', 'ws://b:7400'])
     }

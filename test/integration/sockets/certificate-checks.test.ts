@@ -53,6 +53,9 @@ describe('TLS option parsing', () => {
       `${ca.slice(0, 200)}\n${ca}`,
       `${ca.replace(/^/gm, '  ')}\n${ca}`,
       `#\n\uFEFF${ca}`,
+      `# The new CA${ca}\n${ca}`,
+      `${String(memberTls.key).trim()}${ca}\n${ca}`,
+      ca.slice(100),
     ]
     const withUtf16 = Buffer.concat([Buffer.from(`${ca}\n`), Buffer.from(`\uFEFF${ca}`, 'utf16le')])
     for (const bundle of [ca + ca, withUtf16, ...seconds.map((second) => `${ca}\n${second}`)]) {
