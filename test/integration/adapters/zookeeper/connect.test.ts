@@ -44,7 +44,7 @@ describe('connectZooKeeper against the gateway', () => {
   it('rejects a chroot that is repeated on each host or ends with a space, as the CLI does', async () => {
     await using gateway = await served()
     const host = `127.0.0.1:${gateway.port}`
-    const message = /write it once, after the last host/
+    const message = /write it once, after the last host.+client\.namespace/
     for (const servers of [...[',', ', ', ';', ' '].map((mark) => `${host}/app${mark}${host}/app`), `${host}/app `]) {
       await assert.rejects(connectZooKeeper(servers), { name: 'TypeError', message })
       const { code, error } = await runCli(['export', `zk://${servers}`], { COORD_PEERS: `ws://${host}` })
