@@ -62,6 +62,19 @@ function checkFiles(): void {
   assert.deepEqual(leaks, [], 'declarations that name types of ws')
 }
 
+/** A dependency that is never imported would be installed and audited in vain. A bundled one needs its license. */
+function checkDependencies(): void {
+  const scripts = packedFiles().filter((file) => /^dist\/.+\.c?js$/.test(file))
+  const { dependencies } = JSON.parse(textOf('package.json')) as { dependencies: object }
+  const code = scripts.map(textOf).join('\n')
+  const unused = Object.keys(dependencies).filter((name) => !new RegExp(`from ['"]${name}['"]`).test(code))
+  // memory-level imports this one.
+  assert.deepEqual(unused, ['abstract-level'])
+  const bundles = scripts.filter((file) => textOf(file).includes('node_modules/cbor-x/'))
+  assert.ok(bundles.length >= 2, `${bundles.length} files contain cbor-x`)
+  for (const file of bundles) assert.match(textOf(file), /cbor-x \S+ \(MIT\)[^*]+Permission is hereby granted/, file)
+}
+
 /** Checks the doc comments in the `.d.cts` files, which editors show in CommonJS projects. */
 function checkComments(): void {
   const entries = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter((file) =>
@@ -146,7 +159,7 @@ async function runBundled(program: string, format: 'esm' | 'cjs', beside?: strin
 describe('the packed package', () => {
   before(() => {
     // The Socket.IO adapter's entry point needs its optional peer dependency.
-    folder = installPacked('socket.io@4')
+    folder = installPacked('socket.io@4', 'cbor-x@1')
     installed = join(folder, 'node_modules', 'embedded-coord')
   })
   after(() => rmSync(folder, { recursive: true, force: true }))
@@ -158,6 +171,7 @@ describe('the packed package', () => {
   it('contains the target of every relative link in its Markdown files', checkLinks)
   it('contains only the declaration files that are reachable from its entry points', checkDeclarations)
   it('keeps the doc comment of every exported value in the CommonJS type declarations', checkComments)
+  it('imports each of its dependencies, and has the license of the bundled cbor-x', checkDependencies)
   it('loads every entry point in each module system', loadEntries)
   it('installs the CLI', runCommand)
   it('ignores the extensions that an application adds to any entry point of cbor-x', storeDateBesideExtensions)
