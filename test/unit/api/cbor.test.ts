@@ -36,6 +36,25 @@ describe('CBOR encoding', () => {
     fc.assert(fc.property(anyValue, (value) => assert.deepStrictEqual(fromCbor(toCbor(value)), value)))
   })
 
+  it('reads the values that release 0.13.0 has stored, and writes the same bytes', () => {
+    const stored = {
+      d9d9f76474657874: 'text',
+      a362696407647461677383686772c3b6c39f6572f6f76472617465fb3ff8000000000000: {
+        id: 7,
+        tags: ['größer', null, undefined],
+        rate: 1.5,
+      },
+      '85c1fb41d954fc4007df3bc0781b2b3237353736302d30392d31335430303a30303a30302e3030305ac2494000000000000000001b0000000000000005fb7ff8000000000000':
+        [new Date(1_700_000_000_123), new Date(8.64e15), 2n ** 70n, 5n, Number.NaN],
+      d90103a101d9010281f5: new Map([[1, new Set([true])]]),
+      '82420102d855440000003f': [Uint8Array.of(1, 2), Float32Array.of(0.5)],
+    }
+    for (const [hex, value] of Object.entries(stored)) {
+      assert.deepEqual(fromCbor(new Uint8Array(Buffer.from(hex, 'hex'))), value)
+      assert.equal(Buffer.from(toCbor(value)).toString('hex'), hex)
+    }
+  })
+
   it('round-trips edge cases such as large bigints', () => {
     const values = [
       2n ** 64n,

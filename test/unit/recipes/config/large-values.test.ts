@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
-import { joinEnsemble } from '../../../../lib/index.ts'
+import { digestId, joinEnsemble } from '../../../../lib/index.ts'
 import { changeRecorded, historyOf, reversalOf } from '../../../../lib/operator/audit-log.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { lastRelease, releasedWithClients } from '../../../released/build.ts'
+import { otherClient } from '../../../support/other-client.ts'
 
 const [large, medium] = ['x'.repeat(900_000), 'y'.repeat(380_000)]
 const notKept = { code: 'COORD_TOO_LARGE', message: /too large/ }
@@ -67,6 +68,27 @@ describe('a large configuration value @slow', () => {
       keys.map(({ path, was }) => [path, was]),
       ['cut', undefined, 'cut', undefined].map((was) => [path, was]),
     )
+  })
+
+  it("keeps its key's ACL through a removal and a rollback, and is listed for a reader of other keys", async () => {
+    await using coord = await joinEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 60_000 })
+    await coord.addAuth('digest', 'owner:pw')
+    const acl = [{ scheme: 'digest', id: digestId('owner', 'pw'), permissions: 'cdrwa' }]
+    await coord.create('/rules')
+    await coord.create('/rules/a', 'first', { acl })
+    const tree = await coord.treeCache('/rules')
+    const number = await tree.publish({ a: 'secret' })
+    for (const a of [large, `${large}!`, undefined]) await tree.publish({ a })
+    const other = await otherClient(coord, 'eve')
+    const theirs = await other.treeCache('/rules')
+    assert.deepEqual(
+      (await theirs.revisions()).map(({ keys }) => keys),
+      Array(4).fill(['a']),
+    )
+    await assert.rejects(theirs.rollback(number + 2), { code: 'COORD_NO_AUTH' })
+    await tree.rollback(number)
+    assert.equal((await coord.getData('/rules/a')).data, 'secret')
+    await assert.rejects(other.getData('/rules/a'), { code: 'COORD_NO_AUTH' })
   })
 
   it('is not deleted by a rollback of the last release', async () => {
