@@ -1,6 +1,6 @@
 /**
  * Installs the package with each package manager, from Git and from a tarball, using the commands and settings in
- * docs/guides/installing.md.
+ * docs/guides/frameworks.md.
  *
  * A Git install downloads the development dependencies and builds the package, which takes about a minute. By default
  * only npm 12 installs from this repository, and the other package managers install from a prebuilt copy. With CI_FULL=1
@@ -35,7 +35,7 @@ const packageManagers: readonly PackageManager[] = [
   { name: 'Yarn 4', executable: '@yarnpkg/cli-dist/bin/yarn.js', settingsFile: '.yarnrc.yml', plugAndPlay: true },
 ]
 
-const guide = readFileSync('docs/guides/installing.md', 'utf8')
+const guide = readFileSync('docs/guides/frameworks.md', 'utf8')
 
 function run(cwd: string, command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): string {
   const options = { cwd, env: { ...process.env, ...env }, encoding: 'utf8', timeout: 540_000 } as const
@@ -48,13 +48,13 @@ function run(cwd: string, command: string, args: readonly string[], env: NodeJS.
 function documentedArguments(name: string, source: 'Git' | 'a tarball'): string[] {
   const [, git, tarball] = new RegExp(`^\\| ${name} \\| \`(.+)\` \\| \`(.+)\` \\|$`, 'm').exec(guide) ?? []
   const command =
-    (source === 'Git' ? git : tarball) ?? assert.fail(`docs/guides/installing.md has no install commands for ${name}`)
+    (source === 'Git' ? git : tarball) ?? assert.fail(`docs/guides/frameworks.md has no install commands for ${name}`)
   return command.split(' ').slice(1)
 }
 
 function documentedSettings(file: string): string {
   return (
-    guide.split(`\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`docs/guides/installing.md does not show ${file}`)
+    guide.split(`\n# ${file}\n`)[1]?.split('```')[0] ?? assert.fail(`docs/guides/frameworks.md does not show ${file}`)
   )
 }
 
