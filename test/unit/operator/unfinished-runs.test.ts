@@ -29,6 +29,7 @@ describe('the last run of a schedule @slow', () => {
         const work = await ensemble.until(operator.work())
         const [schedule] = work.schedules
         assert.deepEqual([schedule?.firings.at(-1)?.outcome, schedule?.unfinished], ['running', expected])
+        assert.equal(schedule?.firings.at(-1)?.state, expected === 'interrupted' ? 'unknown' : 'running')
         const shown = JSON.stringify(troublesOf(work, Date.now()))
         assert.equal(/outcome of the last run is unknown/.test(shown), expected === 'interrupted')
         if (!crashes) ensemble.crash(runner)
