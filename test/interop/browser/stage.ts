@@ -14,7 +14,7 @@ const hour = 3_600_000
 const hang = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> => once(signal, 'abort')
 const range = (length: number): number[] => Array.from({ length }, (_, index) => length - index)
 
-/** Creates the targets whose names can be reused. Resolves with a function that ends their workers. */
+/** Creates the targets whose names can be reused. Resolves with a function that removes them. */
 export async function createTargets(coord: Coord<unknown>): Promise<() => Promise<void>> {
   const hooks = coord.jobs('hooks')
   const deliver: Parameters<typeof hooks.work>[0] = (value, run) => {
@@ -32,6 +32,11 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
   await hooks.group('globex').pause({ reason: 'their endpoint is down' })
   await hooks.submit('hang', { id: 'held', group: 'globex' })
   const order = await hooks.submit('approve', { id: 'approval' })
+  const orders = coord.jobs('orders')
+  await orders.setLimits({ ratePerGroup: { limit: 10, perMs: 1000 } })
+  await Promise.all(
+    range(250).map((number) => orders.submit(number, { id: `order-${number}`, group: `shop-${number % 30}` })),
+  )
   await coord.jobs('letters').pause()
   const tasks = coord.workers('/exports', { attempts: 1 })
   const exporter = await tasks.work((value, run) => (value === 'hang' ? hang(run) : assert.fail('no disk')), {
@@ -48,6 +53,7 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
   )
   return async () => {
     for (const group of ['acme', 'globex']) await hooks.group(group).cancel()
+    for (const { name } of await orders.groups()) await orders.group(name).cancel()
     await order.cancel()
     await Promise.all([hooks.group('globex').resume(), coord.jobs('letters').resume()])
     for (const id of ['k-march', 'k-april']) await operatorCallOf(coord)('workAction', '/exports', 'cancelTask', { id })
@@ -55,13 +61,8 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
   }
 }
 
-/** Creates the other kinds of work, and lists that are longer than a page. */
+/** Creates the other kinds of work. */
 async function createOthers(coord: Coord<unknown>): Promise<void> {
-  const orders = coord.jobs('orders')
-  await orders.setLimits({ ratePerGroup: { limit: 10, perMs: 1000 } })
-  await Promise.all(
-    range(250).map((number) => orders.submit(number, { id: `order-${number}`, group: `shop-${number % 30}` })),
-  )
   await Promise.all(range(120).map((number) => coord.queue('/parcels').put(number)))
   await Promise.all(range(120).map((number) => coord.lock(`/locks/${number}`)))
   const instance = await coord.services.register('checkout', { address: '127.0.0.1', port: 8080 })
