@@ -127,6 +127,8 @@ export function usePolled<T>(
       }
       timer = setTimeout(poll, waitMs)
     }
+    // The previous query's target may be missing although this one exists.
+    setState((last) => (isDenial(last.error) ? {} : last))
     const poll = (): void => void run()
     const events = ['visibilitychange', 'refresh']
     for (const event of events) document.addEventListener(event, poll)
