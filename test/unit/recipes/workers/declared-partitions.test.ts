@@ -48,4 +48,39 @@ describe('the declaration of partitions', () => {
     await ensemble.until(Promise.all(['a', 'b', 'c'].map((key) => shards.partition({ [key]: 1 }))))
     assert.equal(await ensemble.until(keysOf(shards)), 'c')
   })
+
+  test("applies a client's calls in their order after an outage @slow", async (ensemble) => {
+    const [a, b, coord] = ensemble.coords
+    ensemble.partition([coord], [a, b])
+    await ensemble.advance(500)
+    const calls: Promise<void>[] = []
+    for (const key of 'abcdefgh') {
+      calls.push(coord.workers('/shards').partition({ [key]: 1 }))
+      await ensemble.advance(700)
+    }
+    await ensemble.advance(30_000)
+    ensemble.heal()
+    await ensemble.until(Promise.all(calls), 100_000)
+    assert.equal(await ensemble.until(keysOf(coord.workers('/shards'))), 'h')
+  })
+
+  test('leaves no writes of a rejected call to overlap with the next call @slow', async (ensemble) => {
+    const shards = ensemble.coords[0].workers('/shards')
+    const many = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [`shard-${index}`, 1]))
+    const rejected = assert.rejects(shards.partition({ huge: 'x'.repeat(2_000_000), ...many }), {
+      code: 'COORD_TOO_LARGE',
+    })
+    await ensemble.until(Promise.all([rejected, shards.partition({ only: 1 })]))
+    await ensemble.advance(1000)
+    assert.equal(await ensemble.until(keysOf(shards)), 'only')
+  })
+
+  test('removes partitions although a quota is exceeded', async (ensemble) => {
+    const [coord] = ensemble.coords
+    const shards = coord.workers('/shards')
+    await ensemble.until(shards.partition({ a: 1, b: 1, c: 1 }))
+    await ensemble.until(coord.setQuota('/shards', { hardCount: 3 }))
+    await ensemble.until(shards.partition({ a: 1 }))
+    assert.equal(await ensemble.until(keysOf(shards)), 'a')
+  })
 })
