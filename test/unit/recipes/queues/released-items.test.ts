@@ -28,4 +28,15 @@ describe('a released queue item', () => {
   it('lets later items pass from its tenth failure', async () => {
     assert.deepEqual(await orderAfter(0, 10), [...inOrder.slice(1), 0])
   })
+
+  it('keeps its place if the namespace that holds it closes', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    for (const value of inOrder) await ensemble.until(coord.queue('/app/updates').put(value))
+    for (let reloads = 0; reloads < 2; reloads += 1) {
+      const app = coord.namespace('/app')
+      assert.equal((await ensemble.until(app.queue('/updates').take())).value, 0)
+      await ensemble.until(app.close({ timeoutMs: 500 }))
+    }
+  })
 })
