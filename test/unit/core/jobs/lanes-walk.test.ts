@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
 import { IndexReader } from '../../../../lib/core/jobs/index-reads.ts'
 import type { JobRate } from '../../../../lib/core/jobs/limit-records.ts'
+import { actions } from '../../../../lib/core/key-value/protocol.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'
@@ -82,7 +83,8 @@ class Walk {
     this.#earlier = earlier
     this.#others = [new ReplicatedState(), new ReplicatedState(), new earlier.ReplicatedState()]
     this.#client = this.#open()
-    this.#write({ type: 'create', path: root, data: undefined, mode: 'persistent', parents: true })
+    for (const path of [root, '/store'])
+      this.#write({ type: 'create', path, data: undefined, mode: 'persistent', parents: true })
   }
 
   #apply(request: TreeRequest) {
@@ -276,10 +278,16 @@ class Walk {
   #report({ worker, name, token }: Start, outcome: string): void {
     const of = this.#state.tree.find(`${root}/items/${name}`)?.version
     const wait = this.#random.pick([{ pauseMs: 0 }, { pauseMs: 200 }, { holdMs: 400 }])
-    const record =
-      outcome === 'record' ? { kind: 'step', name: 's' } : { czxid: '1', attempt: 1, failures: 1, of, ...wait }
+    const counts = { attempt: 1, failures: 1, interruptions: this.#entries % 3 || undefined }
+    const record = outcome === 'record' ? { kind: 'step', name: 's' } : { czxid: '1', ...counts, of, ...wait }
     const end = [{ name, token, outcome, data: json(record), keptMs: outcome === 'done' ? 100 : 0 }]
     this.#decide({ worker, end }, this.#workers.get(worker))
+  }
+
+  /** Writes a key whose TTL keeps changing, which replaces its node only at level 11. */
+  #setKey(): void {
+    const commands = [{ action: actions.set, name: 'ann', value: bytes('1'), ttlMs: (this.#entries % 3) * 150 }]
+    this.#write({ type: 'decide', path: '/store', request: { of: 'keyValue', clear: false, commands } })
   }
 
   #register(): void {
@@ -358,6 +366,7 @@ class Walk {
       restore,
     ]
     random.pick(steps)()
+    if (this.#entries % 7 === 0) this.#setKey()
   }
 
   raiseLevel(): void {

@@ -5,6 +5,7 @@ import { setWarningHandler } from '../../../../lib/index.ts'
 import type { JobRun } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
+import { jobsWith } from './jobs-with.ts'
 
 const open = () => createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json' })
 const test = testWith(open, 'coords')
@@ -26,12 +27,15 @@ async function start(ensemble: Ensemble, middle: Middle) {
   return { counts, work, worker, schedule: coord.jobs('reports').schedule('sales', { everyMs: 10_000 }, 1) }
 }
 
-function failing(times: number): Middle {
-  const failures = new Map<string, number>()
+/** The failures of each step, by its key. */
+const failures = new Map<string, number>()
+
+function failing(times: number, name = 'flaky', retryInMs?: number): (run: JobRun) => Promise<unknown> {
   return (run) =>
-    run.step('flaky', ({ key }) => {
-      failures.set(key, (failures.get(key) ?? 0) + 1)
-      assert.ok((failures.get(key) as number) > times, 'status 503')
+    run.step(name, (step) => {
+      step.retryInMs = retryInMs
+      failures.set(step.key, (failures.get(step.key) ?? 0) + 1)
+      assert.ok((failures.get(step.key) as number) > times, 'status 503')
     })
 }
 
@@ -40,6 +44,7 @@ describe('a firing of a repeating job @slow', () => {
   beforeEach(() => setWarningHandler(({ message }) => void warnings.push(message)))
   afterEach(() => {
     warnings.length = 0
+    failures.clear()
     setWarningHandler(undefined)
   })
 
@@ -49,6 +54,13 @@ describe('a firing of a repeating job @slow', () => {
     'waits with a timeout': (run) => run.waitFor('approval', { timeoutMs: 25_000 }),
     'waits for a child': (run, ensemble) => run.child('part', ensemble.coords[0].jobs('children'), 1),
     'fails four times': failing(4),
+    'fails once in each of many steps': async (run) => {
+      for (let page = 0; page < 12; page += 1) await failing(1, `page-${page}`)(run)
+    },
+    'sleeps after it has recovered from six failures': async (run) => {
+      await failing(6, 'flaky', 100)(run)
+      await run.sleep('indexing', 25_000)
+    },
   }
   for (const [activity, middle] of Object.entries(progressing))
     test(`waits for a workflow that ${activity}`, async (ensemble) => {
@@ -94,4 +106,25 @@ describe('a firing of a repeating job @slow', () => {
     assert.ok(missed.length >= 3, `${missed.length} missed firings`)
     assert.deepEqual([counts, warnings], [{ begun: 1, ended: 0 }, []])
   })
+
+  for (const ending of ['returns', 'throws', 'crashes'])
+    it(`continues with an elected master, as on ZooKeeper, after a long job that ${ending}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
+      const [first, second] = [jobsWith(ensemble.coords[0], { level: 0 }), jobsWith(ensemble.coords[1], { level: 0 })]
+      const starts: number[] = []
+      const report = async (_: unknown, run: JobRun): Promise<void> => {
+        if (starts.push(ensemble.now) > 1) return
+        run.retryInMs = 3_600_000
+        await ensemble.sleep(25_000)
+        assert.notEqual(ending, 'throws')
+      }
+      await ensemble.until(first.work(report))
+      second.schedule('sales', { everyMs: 10_000 }, 1)
+      await ensemble.advance(15_000)
+      await ensemble.until(second.work(report))
+      if (ending === 'crashes') ensemble.crash(ensemble.coords[0])
+      else await ensemble.advance(10_000).then(() => assert.equal(starts.length, 1))
+      await ensemble.advance(60_000)
+      assert.ok(starts.length >= 5 && starts.length <= 9, `${starts.length} runs`)
+    })
 })

@@ -61,4 +61,18 @@ describe("a durable call inside a lock's callback", () => {
     const work: Work = (coord, run) => run.step('outer', () => coord.withLock('/ann', () => run.step('book', book)))
     assert.equal(await resultOf(ensemble, work, 3), 2)
   })
+
+  for (const ending of ['cancel', 'close'])
+    test(`frees a lock inside a step if a ${ending} interrupts its sleep`, async (ensemble) => {
+      const [coord] = ensemble.coords
+      const work = (_: unknown, run: JobRun): Promise<void> =>
+        run.step('outer', () => coord.withLock('/ann', () => run.sleep('book', 3_600_000)))
+      const worker = await ensemble.until(coord.jobs('transfers').work(work))
+      const job = await ensemble.until(coord.jobs('transfers').submit(1))
+      await ensemble.advance(2000)
+      assert.equal((await ensemble.until(coord.lockStatus('/ann'))).isHeld, true)
+      await ensemble.until<unknown>(ending === 'cancel' ? job.cancel() : worker.close(), 60_000)
+      await ensemble.advance(2000)
+      assert.equal((await ensemble.until(coord.lockStatus('/ann'))).isHeld, false)
+    })
 })
