@@ -413,6 +413,7 @@ describe('the dashboard handler', () => {
       end = resolve
     })
     const answer = (question: string): Promise<object> => {
+      if (question === 'overview') return Promise.resolve({ lastZxid: '1' })
       asked.push(question)
       return walk
     }
@@ -429,7 +430,7 @@ describe('the dashboard handler', () => {
     await until('all have asked', () => visitors === 20)
     end({ services: [{ instances: [{ id: 'a', meta: 'a secret' }] }] })
     const texts = (await answers).map(({ text }) => text)
-    assert.deepEqual(asked, ['overview', 'overview', 'work', 'work'])
+    assert.deepEqual(asked, ['work', 'work'])
     assert.deepEqual(
       texts.map((text) => text.includes('a secret')),
       Array.from({ length: 20 }, (_, index) => index < 10),
