@@ -7,7 +7,7 @@ const capacity = 50
 const outstanding = 300
 const value = { to: 'somebody@example.org', text: 'x'.repeat(100) }
 
-/** Each starts a worker that calls `onRun`, and returns the function that submits a job. No result is kept. */
+/** Each starts a worker that calls `onRun`, and returns the function that submits a job. Results are removed soon. */
 const systems = {
   async embedded({ build, storage, groups, keys, limits, blocked }, onRun) {
     const { joinEnsemble } = await import(`${build}/dist/lib/index.js`)
@@ -28,12 +28,12 @@ const systems = {
       jobs.submit(value, { keptMs: 1, group: `endpoint-${(turn % keys) % groups}`, orderKey: `order-${turn % keys}` })
   },
 
-  async redis({ port, installed }, onRun) {
+  async redis({ port, installed, removeOnComplete }, onRun) {
     const { Queue, Worker } = createRequire(`${installed}/package.json`)('bullmq')
     const connection = { host: '127.0.0.1', port, maxRetriesPerRequest: null }
     const queue = new Queue('hooks', { connection })
     await new Worker('hooks', () => Promise.resolve(onRun()), { connection, concurrency: capacity }).waitUntilReady()
-    return () => queue.add('job', value, { removeOnComplete: true })
+    return () => queue.add('job', value, { removeOnComplete })
   },
 }
 

@@ -44,18 +44,31 @@ function embeddedContenders(blocked: number): Contender[] {
   }).map(([name, settings]) => ({ name, kind: 'embedded', settings }))
 }
 
-async function bullMq(packages: string): Promise<Contender> {
+async function bullMq(name: string, settings: object): Promise<Contender> {
   const [port] = (await freePorts(1)) as [number]
   const server = startServer('redis-server', ['--port', `${port}`, '--bind', '127.0.0.1', '--save', ''])
-  return { name: 'plain, on BullMQ with Redis', kind: 'redis', settings: { port, installed: packages }, server }
+  return { name: `plain, on BullMQ, ${name}`, kind: 'redis', settings: { port, ...settings }, server }
 }
 
-/** Starts every contender afresh, and returns the jobs per CPU-second of its windows. */
-async function measureOnce(settings: Settings, packages: string | undefined): Promise<Map<string, number[]>> {
+/** Our jobs always store a result and remove it later. BullMQ can do the same, or store none. */
+const bullMqContenders = (packages: string): Promise<Contender[]> =>
+  Promise.all([
+    bullMq('keeping the last 100 results', { installed: packages, removeOnComplete: 100 }),
+    bullMq('storing no results', { installed: packages, removeOnComplete: true }),
+  ])
+
+/**
+ * Starts every contender afresh, and returns its jobs per CPU-second. The windows are added up, because their median
+ * would leave out the full garbage collections, which are what a large backlog costs.
+ */
+async function measureOnce(settings: Settings, packages: string | undefined): Promise<Map<string, number>> {
   const { smoke, seconds, windows, warmUpSeconds, progress } = settings
-  const contenders = [...embeddedContenders(smoke ? 300 : 80_000), ...(packages ? [await bullMq(packages)] : [])]
+  const contenders = [
+    ...embeddedContenders(smoke ? 300 : 80_000),
+    ...(packages ? await bullMqContenders(packages) : []),
+  ]
   const started = contenders.map((contender) => ({ ...contender, load: new NodeProcess(program, steadyHeapFlags) }))
-  const rates = new Map(started.map(({ name }): [string, number[]] => [name, []]))
+  const nanoseconds = new Map(started.map(({ name }) => [name, 0]))
   try {
     for (const { name, kind, settings: own, load } of started) {
       progress(`ordered jobs: ${name}, warm-up`)
@@ -69,10 +82,10 @@ async function measureOnce(settings: Settings, packages: string | undefined): Pr
         const pids = server?.pid === undefined ? [load.pid] : [load.pid, server.pid]
         const before = cpuNanoseconds(pids)
         await load.ask('runJobs', { count })
-        rates.get(name)?.push((count * 1e9) / (cpuNanoseconds(pids) - before))
+        nanoseconds.set(name, (nanoseconds.get(name) ?? 0) + cpuNanoseconds(pids) - before)
       }
     }
-    return rates
+    return new Map(Array.from(nanoseconds, ([name, total]) => [name, (windows * count * 1e9) / total]))
   } finally {
     for (const { load, server } of started) await Promise.all([load.kill(), server && endProcess(server)])
   }
@@ -82,8 +95,7 @@ async function measure(settings: Settings): Promise<readonly Row[]> {
   const packages = installRivals(settings)
   const all = new Map<string, number[]>()
   for (let start = 0; start < settings.starts; start += 1)
-    for (const [name, rates] of await measureOnce(settings, packages))
-      all.set(name, [...(all.get(name) ?? []), ...rates])
+    for (const [name, rate] of await measureOnce(settings, packages)) all.set(name, [...(all.get(name) ?? []), rate])
   const [baseline = []] = all.values()
   return Array.from(all, ([contender, rates]) => ({
     setting: 'one process, in memory',
