@@ -43,7 +43,7 @@ describe('command line validation', () => {
 
   for (const [line, message] of [
     ['jobs mails pause 7', /^unexpected argument "7"\nusage: embedded-coord jobs NAME pause$/],
-    ['jobs mails cancel', /^missing ID\nusage: embedded-coord jobs NAME cancel ID$/],
+    ['workers /crawl cancel', /^missing TASK\nusage: embedded-coord workers PATH cancel TASK$/],
     ['jobs mails cancle 7', /^unknown subcommand "cancle"; did you mean "cancel"\?\nusage: /],
     ['jobs mails retry --from 3', /^--from does not apply to `jobs NAME retry`/],
     ['jobs mails retry --error a --error b', /^--error is given twice/],
@@ -120,7 +120,7 @@ describe('shell completion', () => {
       return execFileSync('bash', ['-c', call, 'bash', `embedded-coord ${line}`], { encoding: 'utf8' }).trim()
     }
     assert.equal(complete('s'), 'status sessions set schedules services snapshot')
-    assert.equal(complete('jobs mails '), 'retry cancel send pause resume')
+    assert.equal(complete('jobs mails '), 'retry cancel send pause resume limit')
     assert.equal(complete('--peers ws://a:7400 jobs --json mails re'), 'retry resume')
     assert.equal(complete('jobs mails retry --un'), '--until')
     assert.equal(complete('completion '), 'bash zsh fish')
