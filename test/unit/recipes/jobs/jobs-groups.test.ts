@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { CREATOR_ALL_ACL } from '../../../../lib/index.ts'
-import { busiest, failIfMarked, openHooks } from './group-fixture.ts'
+import { busiest, failIfMarked, type HooksFixture, openHooks } from './group-fixture.ts'
 
 const times = <T>(count: number, make: (index: number) => Promise<T>): Promise<T[]> =>
   Promise.all(Array.from({ length: count }, (_, index) => make(index)))
@@ -95,6 +95,57 @@ describe('the rate of a job queue', () => {
       await assert.rejects(hooks.setLimits(limits as never), /^(Type|Range)Error/, JSON.stringify(limits))
     await assert.rejects(hooks.group('a').setLimits({ sizeMaxPerGroup: 1 } as never), TypeError)
     assert.deepEqual(await hooks.limits(), { sizeMaxPerGroup: 5 })
+  })
+})
+
+describe('a workflow that polls in a loop', () => {
+  /** Starts a worker, and returns the times of the polls. */
+  async function startPolling(queue: HooksFixture): Promise<number[]> {
+    const polls: number[] = []
+    await queue.work(async (value, run) => {
+      if (value === 'busy') run.retryAfter(60_000)
+      for (let n = 0; ; n += 1) {
+        await run.step(`poll ${n}`, () => polls.push(queue.ensemble.now))
+        await run.sleep(`wait ${n}`, 200)
+      }
+    })
+    await queue.hooks.submit('poll', { group: 'shop' })
+    return polls
+  }
+
+  for (const limit of ['rate', 'ratePerGroup'])
+    it(`obeys the ${limit}`, async () => {
+      await using queue = await openHooks()
+      await queue.hooks.setLimits({ [limit]: { limit: 1, perMs: 1000 } })
+      const polls = await startPolling(queue)
+      await queue.ensemble.advance(11_500)
+      assert.deepEqual([polls.length, busiest(polls, 1000)], [12, 1])
+    })
+
+  for (const stop of ['pause', 'retryAfter'])
+    it(`stops during its group's ${stop}`, async () => {
+      await using queue = await openHooks()
+      const { hooks, ensemble } = queue
+      const polls = await startPolling(queue)
+      await ensemble.advance(3000)
+      if (stop === 'pause') await hooks.group('shop').pause()
+      else await hooks.submit('busy', { group: 'shop' }).then((job) => queue.ran().then(() => job.cancel()))
+      const count = polls.length
+      await ensemble.advance(5000)
+      assert.equal(polls.length, count)
+      await hooks.group('shop').resume()
+      await queue.ran()
+      assert.ok(polls.length > count)
+    })
+
+  it('is not replayed because a paused group has jobs', async () => {
+    await using queue = await openHooks()
+    await queue.hooks.group('bank').pause()
+    await queue.hooks.submit('x', { group: 'bank' })
+    await startPolling(queue)
+    await queue.ensemble.advance(3000)
+    await queue.ran()
+    assert.equal(await queue.ran(), '')
   })
 })
 
