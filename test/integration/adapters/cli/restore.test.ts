@@ -8,6 +8,7 @@ import { bucketOf } from '../../../../lib/core/jobs/kept-ids.ts'
 import { recordIn } from '../../../../lib/core/jobs/records.ts'
 import { creatorAllAcl } from '../../../../lib/core/tree/acl.ts'
 import { type Client, type Coord, joinEnsemble } from '../../../../lib/index.ts'
+import type { JobRun } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 import { folderFor } from '../../../support/temp-folder.ts'
 import { until } from '../../../support/until.ts'
@@ -268,6 +269,20 @@ describe('import FILE', () => {
     await source.exportSnapshot(folder.at('backup'))
     const { data } = await (await Backup.read(folder.at('backup'), [])).getData('/jobs/later/items/a')
     assert.equal(Math.round(Number(recordIn(data)['delayMs']) / 1000), 60)
+  })
+
+  it('rejects a dead letter with durable steps that was set aside', async () => {
+    const flows = shop.jobs<boolean>('flows')
+    const fail = async (hasSteps: boolean, run: JobRun): Promise<void> => {
+      if (hasSteps) await run.step('charge', () => 1)
+      throw new Error('status 500')
+    }
+    const worker = await flows.work(fail, { attempts: 1 })
+    worker.on('failed', () => {})
+    for (const hasSteps of [true, false]) await assert.rejects((await flows.submit(hasSteps, { id: 'flow' })).result())
+    await worker.close()
+    await backUpAndDelete()
+    await assertRejected('/shop', /\/failed\/flow~\w+ has durable steps/)
   })
 
   it('rejects a job with durable steps unless it is excluded', async () => {
