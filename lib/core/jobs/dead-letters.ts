@@ -1,7 +1,8 @@
 /**
  * The retention of dead letters from feature level 12 on. A dead letter is a persistent node, unless its job has
- * `failedKeptMs`. Once it is a week old, it is removed if the queue's dead letters are too large or a budget runs low,
- * oldest first. A dead letter with an order key is never removed, because that would let the later jobs overtake it.
+ * `failedKeptMs`. Once it is a week old, it is removed if the queue's dead letters are too large, or a budget or a
+ * hard quota runs low, oldest first. A dead letter with an order key is never removed, because that would let the later
+ * jobs overtake it.
  *
  * The numbers in this file are part of the log format.
  */
@@ -12,6 +13,9 @@ import { deadLetterKeptMs } from './outcome-records.ts'
 /** The size up to which a queue keeps its old dead letters, and how much each counts in addition to its data. */
 const keptBytesMax = 10 * 2 ** 20
 const bytesPerDeadLetter = 1024
+
+/** The share of a hard quota above which old dead letters are removed. */
+export const quotaShareMax = 0.9
 
 interface Removable {
   readonly name: string

@@ -51,6 +51,100 @@ describe('a dead letter', () => {
     assert.equal(await failedIds(hooks), 'ordered,young')
   })
 
+  for (const limits of [{ hardCount: 60 }, { hardBytes: 50_000 }])
+    it(`does not use up a quota with ${Object.keys(limits).join()} once it is a week old`, async () => {
+      await using queue = await openHooks()
+      const { hooks, ensemble, coord } = queue
+      await queue.work()
+      await coord.setQuota('/jobs', limits)
+      for (let n = 100; n < 200; n += 1) {
+        await hooks.submit('!', { id: `${n}` })
+        await queue.ran()
+        await ensemble.skip(day)
+      }
+      const ids = (await failedIds(hooks)).split(',')
+      assert.ok(ids.length > 14, `only ${ids.length} are left`)
+      assert.deepEqual(
+        ids,
+        ids.map((_, n) => `${200 - ids.length + n}`),
+      )
+      assert.equal(coord.measurements.read().deadLettersRemoved, 100 - ids.length)
+    })
+
+  it('makes room in a full quota once it is a week old, for other queues and for other data', async () => {
+    await using queue = await openHooks()
+    const { ensemble, coord } = queue
+    const shop = coord.namespace('/shop')
+    const hooks = shop.jobs<string>('hooks')
+    await queue.work(undefined, {}, hooks)
+    await hooks.submit('!', { id: 'ordered', orderKey: 'a' })
+    for (let n = 0; n < 40; n += 1) await hooks.submit('!')
+    await queue.work()
+    await queue.hooks.submit('!')
+    await queue.ran()
+    await shop.jobs('mails').submit('first')
+    await coord.setQuota('/shop', { hardCount: 52 })
+    await assert.rejects(shop.jobs('mails').submit('early'), { code: 'COORD_QUOTA_EXCEEDED' })
+    assert.equal((await hooks.counts()).failed, 41)
+    await ensemble.skip(8 * day)
+    await shop.jobs('mails').submit('late')
+    for (let n = 0; n < 38; n += 1) await shop.create(`/order-${n}`, 'x')
+    assert.deepEqual([await failedIds(hooks), (await queue.hooks.counts()).failed], ['ordered', 1])
+  })
+
+  it('of a child gives its parent the result of a corrected value', async () => {
+    await using queue = await openHooks()
+    const { hooks, ensemble, coord } = queue
+    const mails = coord.jobs<string, string>('mails')
+    await queue.work((value, run) => run.child('mail', mails, value))
+    await queue.work((address) => failIfMarked(address) ?? `sent to ${address}`, {}, mails)
+    const parent = await hooks.submit('ann!')
+    await queue.ran()
+    for (const value of ['anne!', 'anna']) {
+      await mails.job(await failedIds(mails)).retry({ value })
+      assert.equal(await queue.ran(), value)
+    }
+    await parent.retry()
+    assert.equal(await ensemble.until(parent.result()), 'sent to anna')
+    assert.equal(await coord.exists('/jobs/mails/steps').then((stat) => stat?.numChildren ?? 0), 0)
+  })
+
+  it('of a child is retried with its parent although it fills its group', async () => {
+    await using queue = await openHooks()
+    const { hooks, ensemble, coord } = queue
+    const mails = coord.jobs<string, string>('mails')
+    await mails.setLimits({ sizeMaxPerGroup: 1 })
+    let isUp = false
+    await queue.work((value, run) => run.child('mail', mails, value, { group: 'shop' }))
+    await queue.work(() => failIfMarked(isUp ? '' : '!') ?? 'sent', {}, mails)
+    const parent = await hooks.submit('ann')
+    await queue.ran()
+    isUp = true
+    await parent.retry()
+    assert.equal(await ensemble.until(parent.result()), 'sent')
+  })
+
+  it('that was set aside can repeat a named step, and takes its steps with it when it is cancelled', async () => {
+    await using queue = await openHooks()
+    const { hooks, coord } = queue
+    let isUp = false
+    await queue.work(async (month, run) => {
+      const sent = await run.step('send', () => failIfMarked(isUp ? '' : '!') ?? month).catch(() => '!')
+      await run.step('log', () => {})
+      return failIfMarked(sent) ?? sent
+    })
+    for (const month of ['March', 'April', 'May']) await hooks.submit(month, { id: 'ann' }).then(queue.ran)
+    const [, march, april] = (await hooks.failed()).map(({ id }) => hooks.job(id))
+    const countHistories = async (): Promise<number> => (await coord.getChildren('/jobs/hooks/steps')).children.length
+    assert.equal(await countHistories(), 3)
+    await april?.cancel()
+    assert.equal(await countHistories(), 2)
+    isUp = true
+    await march?.retry({ step: 'send' })
+    assert.equal(await march?.result(), 'March')
+    assert.deepEqual([await countHistories(), await failedIds(hooks)], [1, 'ann'])
+  })
+
   it('keeps its value, time and steps when a later job with its id fails', async () => {
     await using queue = await openHooks()
     const { hooks } = queue
