@@ -7,6 +7,8 @@ const day = 86_400_000
 const large = `${'x'.repeat(999_000)}!`
 
 const failedIds = async (jobs: Jobs<string>): Promise<string> => (await jobs.failed()).map(({ id }) => id).join()
+const failedValues = async (jobs: Jobs<string>): Promise<string> =>
+  (await jobs.list('failed')).map(({ value }) => value).join()
 
 describe('a dead letter', () => {
   it('can be retried after a month, unless its failedKeptMs has passed', async () => {
@@ -142,7 +144,7 @@ describe('a dead letter', () => {
     isUp = true
     await march?.retry({ step: 'send' })
     assert.equal(await march?.result(), 'March')
-    assert.deepEqual([await countHistories(), await failedIds(hooks)], [1, 'ann'])
+    assert.deepEqual([await countHistories(), await failedValues(hooks)], [1, 'May'])
   })
 
   it('keeps its value, time and steps when a later job with its id fails', async () => {
@@ -168,7 +170,20 @@ describe('a dead letter', () => {
     isUp = true
     await listed.retry()
     assert.deepEqual([await listed.result(), await march.result()], ['March', 'March'])
-    assert.deepEqual([steps, await failedIds(hooks)], [['March', 'April'], 'customer-7'])
+    assert.deepEqual([steps, await failedValues(hooks)], [['March', 'April'], 'April'])
+  })
+
+  it('does not make a later job with its id look failed, and can still be retried by that id', async () => {
+    await using queue = await openHooks()
+    const { hooks, ensemble } = queue
+    await queue.work()
+    for (const value of ['xls!', 'cvs!', 'csv']) await hooks.submit(value, { id: 'export' }).then(queue.ran)
+    assert.equal((await hooks.job('export').status())?.state, 'done')
+    await ensemble.advance(120_000)
+    assert.equal(await hooks.job('export').status(), undefined)
+    assert.equal((await hooks.counts()).failed, 2)
+    await hooks.job('export').retry()
+    assert.equal(await queue.ran(), 'cvs!')
   })
 
   it('receives the result of its child after it was set aside', async () => {
