@@ -60,20 +60,32 @@ export function groupActions(queue: string, { name, waiting, running, failed, pa
     verb: 'Resume',
     of,
   })
-  const retrying = changingJobs(queue, 'retryGroup', name, {
-    title: `Retry ${plural(failed, 'job')} of the ${of}?`,
-    text: `The group's failed jobs are ${againText}.`,
-    verb: 'Retry failed',
-    of,
-  })
-  const cancelling = changingJobs(queue, 'cancelGroup', name, {
-    title: `Cancel ${plural(total, 'job')} of the ${of}?`,
-    text: `${count(waiting)} waiting, ${count(running)} running and ${count(failed)} failed jobs are deleted with their values, and the signals of the running jobs are aborted. Newer jobs stay.`,
-    verb: 'Cancel all',
-    choices: ['Keep jobs', 'Cancel jobs'],
-    of,
-    isDangerous: true,
-  })
+  const retrying = changingJobs(
+    queue,
+    'retryGroup',
+    name,
+    {
+      title: `Retry ${plural(failed, 'job')} of the ${of}?`,
+      text: `The group's failed jobs are ${againText}.`,
+      verb: 'Retry failed',
+      of,
+    },
+    failed,
+  )
+  const cancelling = changingJobs(
+    queue,
+    'cancelGroup',
+    name,
+    {
+      title: `Cancel ${plural(total, 'job')} of the ${of}?`,
+      text: `${count(waiting)} waiting, ${count(running)} running and ${count(failed)} failed jobs are deleted with their values, and the signals of the running jobs are aborted. Newer jobs stay.`,
+      verb: 'Cancel all',
+      choices: ['Keep jobs', 'Cancel jobs'],
+      of,
+      isDangerous: true,
+    },
+    total,
+  )
   return [
     ...(paused === undefined ? [pausing] : []),
     ...((paused ?? heldUntil) === undefined ? [] : [resuming]),

@@ -258,6 +258,35 @@ describe('every view and action of the dashboard', () => {
       assert.equal((await stage.coord.jobs('hooks').job('-Nx3k').status())?.state, 'waiting')
     })
 
+    it('offers no action on the page of a failed job whose id now belongs to another job', async () => {
+      const bills = stage.coord.jobs<string>('bills')
+      const worker = await bills.work((month) => Promise.reject(new Error(month)), { attempts: 1 })
+      worker.on('failed', () => {})
+      const fail = async (month: string, replace: boolean): Promise<string> => {
+        await assert.rejects((await bills.submit(month, { id: 'ann', replace })).result())
+        await stage.open('#jobs/bills')
+        return stage.page.evaluate("document.querySelector('td:has(~ [data-label=Why]) a').hash")
+      }
+      const expectNoAction = async (link: string, text: RegExp): Promise<void> => {
+        await stage.open(link)
+        assert.deepEqual(await stage.page.text('main .buttons'), '')
+        assert.match(await stage.page.text('main'), text)
+      }
+      const [january, february] = [await fail('january', true), await fail('february', true)]
+      await expectNoAction(january, /ended.*january/s)
+      await fail('march', false)
+      await expectNoAction(february, /its id has changed/)
+      await worker.close()
+      await bills.submit('april', { id: 'ann', idKeptMs: 3_600_000 })
+      await expectNoAction(february, /ended/)
+    })
+
+    it("says that it has spared some of a group's jobs", async () => {
+      await stage.openDialog('#jobs/orders?group=shop-0', 'Cancel all')
+      await stage.coord.jobs('orders').submit(0, { id: 'order-30', group: 'shop-0', replace: true })
+      assert.match(await stage.confirm(), /^7 jobs cancelled. The others have changed since this dialog opened/)
+    })
+
     it('says what holds a job back, and pauses, resumes, retries and cancels a group', async () => {
       const hooks = stage.coord.jobs('hooks')
       await stage.open('#jobs/hooks')

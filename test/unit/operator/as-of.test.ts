@@ -1,6 +1,8 @@
 /** A change with `asOf` applies to the targets that the operator has seen, and to no others. */
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { Operator } from '../../../lib/operator/index.ts'
+import { Job } from '../../../lib/recipes/jobs/job.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
 async function start() {
@@ -28,6 +30,8 @@ async function start() {
 const outdated = { code: 'COORD_BAD_VERSION', message: /has changed since it was shown/ }
 
 describe('a change as of a zxid', () => {
+  afterEach(() => mock.restoreAll())
+
   it('retries only the failed jobs with exactly the error, that match the search, and that were shown', async () => {
     await using stage = await start()
     const { coord, operator } = stage
@@ -59,6 +63,22 @@ describe('a change as of a zxid', () => {
       )
       await operator.jobAction('mails', 'cancel', { id: 'ann', ...stage.now() })
       assert.deepEqual(await jobs.counts(), { waiting: 0, running: 0, failed: 1 })
+    })
+  })
+
+  it('does not retry a job that fails with the same id between the check and the write', async () => {
+    await using stage = await start()
+    const { coord, operator } = stage
+    await stage.run(async () => {
+      await stage.fail({ ann: 'declined' })
+      const retrying = mock.method(Job.prototype, 'tryRetry', async function (this: Job) {
+        retrying.mock.restore()
+        await stage.fail({ ann: 'charged twice' })
+        return this.tryRetry()
+      })
+      const { message } = await operator.jobAction('mails', 'retry', { id: 'ann', ...stage.now() })
+      assert.match(message, /changed during the retry/)
+      assert.deepEqual(await coord.jobs('mails').counts(), { waiting: 0, running: 0, failed: 2 })
     })
   })
 
