@@ -2,7 +2,7 @@
  * Recognizes recipes in a backup. A restore treats their nodes specially, so a common name does not suffice: an
  * application may have its own `inbox` or `claims`.
  */
-import { endedCzxidIn, recordIn, startOptionsOf } from '../../../lib/core/jobs/records.ts'
+import { endedCzxidIn, recordIn, startOptionsOf } from '../../../lib/core/jobs/records/records.ts'
 import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
 import { isUniqueName, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'

@@ -3,7 +3,7 @@
  * a new zxid, so no fencing token decreases.
  */
 import { CoordError, ignoring } from '../../../lib/base/errors.ts'
-import { idsIn } from '../../../lib/core/jobs/kept-ids.ts'
+import { idsIn } from '../../../lib/core/jobs/records/kept-ids.ts'
 import { isPermitted, noIdentities } from '../../../lib/core/tree/acl.ts'
 import type { AclEntry } from '../../../lib/index.ts'
 import { below, parentOf } from '../../../lib/recipes/common/paths.ts'

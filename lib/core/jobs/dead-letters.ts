@@ -8,7 +8,7 @@
  */
 import { Heap } from '../../base/heap.ts'
 import type { ZnodeFields } from '../tree/packed-node.ts'
-import { deadLetterKeptMs } from './outcome-records.ts'
+import { deadLetterKeptMs } from './records/outcome-records.ts'
 
 /** The size up to which a queue keeps its old dead letters, and how much each counts in addition to its data. */
 const keptBytesMax = 10 * 2 ** 20

@@ -7,7 +7,7 @@
  */
 import { Heap } from '../../base/heap.ts'
 import { type SubmittedJob, wasSubmittedBefore } from './group-order.ts'
-import type { JobLabels } from './records.ts'
+import type { JobLabels } from './records/records.ts'
 
 export interface IndexedJob extends SubmittedJob, JobLabels {
   readonly isRetried: boolean

@@ -6,8 +6,8 @@ import { Heap } from '../../base/heap.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { DispatchIndex } from './dispatch-index.ts'
-import { type LimitsRecord, limitNameOf, limitsIn } from './limit-records.ts'
-import { recordIn } from './records.ts'
+import { type LimitsRecord, limitNameOf, limitsIn } from './records/limit-records.ts'
+import { recordIn } from './records/records.ts'
 
 export interface IndexRead {
   readonly type: 'getJobIndex'

@@ -6,7 +6,7 @@
 import type { EntryStamp } from '../tree/operation.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
-import { numberOr, recordIn, runIn } from './records.ts'
+import { numberOr, recordIn, runIn } from './records/records.ts'
 
 export interface RunTotals {
   started: number

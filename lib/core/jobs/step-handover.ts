@@ -4,8 +4,8 @@
  */
 import type { Znode } from '../tree/znode.ts'
 import type { QueueNodes } from './queue-nodes.ts'
+import { type Handover, keyIn, positionsIn, type Unchecked } from './records/step-records.ts'
 import { StepHistory } from './step-history.ts'
-import { type Handover, keyIn, positionsIn, type Unchecked } from './step-records.ts'
 
 /**
  * Whether a job's own replacement comes too late, because the job has been cancelled or replaced by another submission.

@@ -23,8 +23,8 @@ import { pathLengthMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { Folder } from './folder.ts'
 import type { QueueNodes } from './queue-nodes.ts'
-import { recordIn, runIn, toBytes, withValueOf } from './records.ts'
-import { indefiniteMs, type RunRecord } from './run-record.ts'
+import { recordIn, runIn, toBytes, withValueOf } from './records/records.ts'
+import { indefiniteMs, type RunRecord } from './records/run-record.ts'
 import {
   awaitedEventsMax,
   encodeEvent,
@@ -39,7 +39,7 @@ import {
   parseEntry,
   parseSuspendRequest,
   stepNameMax,
-} from './step-records.ts'
+} from './records/step-records.ts'
 
 const lineEnd = 10
 

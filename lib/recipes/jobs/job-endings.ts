@@ -2,7 +2,7 @@
 
 import type { RecipeSession } from '../../api/recipe-context.ts'
 import { base64Of } from '../../base/bytes.ts'
-import type { ResultRecord } from '../../core/jobs/outcome-records.ts'
+import type { ResultRecord } from '../../core/jobs/records/outcome-records.ts'
 import { readNode } from '../common/nodes.ts'
 import { below } from '../common/paths.ts'
 import { isSameJob, type JobRecord, type JobsPaths } from './jobs-tree.ts'

@@ -1,6 +1,6 @@
 /** The fields that a run adds to the record of its assignment. */
-import type { AssignmentRecord } from '../../core/jobs/assignment-record.ts'
-import { suspensionIn } from '../../core/jobs/run-record.ts'
+import type { AssignmentRecord } from '../../core/jobs/records/assignment-record.ts'
+import { suspensionIn } from '../../core/jobs/records/run-record.ts'
 import { splitRecord } from './jobs-tree.ts'
 
 export type Progress = Pick<AssignmentRecord, 'report' | 'waitsFor' | 'lingers' | 'waitsForRoomIn'>

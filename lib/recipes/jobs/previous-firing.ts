@@ -1,7 +1,7 @@
 /** Decides when a firing of a repeating job may replace the job of the previous firing, which discards its steps. */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { ignoring } from '../../base/errors.ts'
-import { keyIn } from '../../core/jobs/step-records.ts'
+import { keyIn } from '../../core/jobs/records/step-records.ts'
 import { readNode } from '../common/nodes.ts'
 import { below } from '../common/paths.ts'
 import { watchUntil } from '../common/watch-until.ts'

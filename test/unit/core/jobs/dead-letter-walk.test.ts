@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
-import { keyIn } from '../../../../lib/core/jobs/step-records.ts'
+import { keyIn } from '../../../../lib/core/jobs/records/step-records.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'

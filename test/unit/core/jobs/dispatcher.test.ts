@@ -1,7 +1,7 @@
 /** Limits and edge cases of the job dispatcher. dispatcher-walk.test.ts covers its general invariants. */
 import assert from 'node:assert/strict'
 import { zxidPlus, zxidZero } from '../../../../lib/base/zxid.ts'
-import { bucketOf } from '../../../../lib/core/jobs/kept-ids.ts'
+import { bucketOf } from '../../../../lib/core/jobs/records/kept-ids.ts'
 import type { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { ReplicatedState as State } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'

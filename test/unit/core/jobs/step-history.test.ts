@@ -1,7 +1,7 @@
 /** The state machine's rules for step histories: fencing, limits, legacy workers, child jobs and clean-up. */
 import assert from 'node:assert/strict'
-import { recordIn } from '../../../../lib/core/jobs/records.ts'
-import { awaitedEventsMax, eventsMax, historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
+import { recordIn } from '../../../../lib/core/jobs/records/records.ts'
+import { awaitedEventsMax, eventsMax, historyNodesMax } from '../../../../lib/core/jobs/records/step-records.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { DecisionRequest } from '../../../../lib/core/tree/decisions.ts'

@@ -1,6 +1,6 @@
 /** Which worker gets the retry of a failed job, step or task. */
 import assert from 'node:assert/strict'
-import { avoidedMax, avoidedWith } from '../../../../lib/core/jobs/run-record.ts'
+import { avoidedMax, avoidedWith } from '../../../../lib/core/jobs/records/run-record.ts'
 import { type Coord, CREATOR_ALL_ACL } from '../../../../lib/index.ts'
 import type { JobRun, Jobs, JobWorkOptions } from '../../../../lib/recipes/jobs/jobs.ts'
 import type { TaskRun, WorkersOptions } from '../../../../lib/recipes/workers/workers.ts'

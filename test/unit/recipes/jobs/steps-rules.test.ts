@@ -1,6 +1,6 @@
 /** The rules of the step runner (lib/recipes/jobs/steps/step-runner.ts), through the public API. */
 import assert from 'node:assert/strict'
-import { historyNodesMax } from '../../../../lib/core/jobs/step-records.ts'
+import { historyNodesMax } from '../../../../lib/core/jobs/records/step-records.ts'
 import { eventValue } from '../../../../lib/operator/job-value.ts'
 import type { JobRun, JobWorkOptions } from '../../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'

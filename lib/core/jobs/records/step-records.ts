@@ -1,7 +1,7 @@
 /** The records and limits of step histories (step-history.ts), shared by the state machine and the workers. */
 
-import { isNodeName } from '../tree/path.ts'
-import { dataBytesMax } from '../tree/request-limits.ts'
+import { isNodeName } from '../../tree/path.ts'
+import { dataBytesMax } from '../../tree/request-limits.ts'
 import { hasPrefix, recordIn, startOptionsOf, textOr, withValueOf } from './records.ts'
 import { type Suspension, suspensionIn } from './run-record.ts'
 

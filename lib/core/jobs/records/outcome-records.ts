@@ -1,7 +1,7 @@
 /** The records of a job that has ended: its result or cancellation in `ended`, or its dead letter in `failed`. */
-import { ttlMsMax } from '../tree/operation.ts'
-import { isNodeName } from '../tree/path.ts'
-import { dataBytesMax } from '../tree/request-limits.ts'
+import { ttlMsMax } from '../../tree/operation.ts'
+import { isNodeName } from '../../tree/path.ts'
+import { dataBytesMax } from '../../tree/request-limits.ts'
 import { labelsIn, numberOr, recordIn, textOr, withValueOf } from './records.ts'
 import { type ErrorList, errorsIn } from './run-record.ts'
 

@@ -1,7 +1,7 @@
 /** The reports that a worker sends about its assignments, and their encoding in the `jobs` operation. */
 
-import type { JobRules } from '../old-rules/job-rules.ts'
-import type { DecisionRequest } from '../tree/decisions.ts'
+import type { JobRules } from '../../old-rules/job-rules.ts'
+import type { DecisionRequest } from '../../tree/decisions.ts'
 
 /** In the log, the field `keptMs` also carries the `position` of the reports that have one. */
 export type EncodedReport = DecisionRequest<'jobs'>['end'][number]

@@ -5,9 +5,9 @@
  *
  * Long ids, earlier feature levels and Apache ZooKeeper have a TTL node for each id.
  */
-import { bufferOf } from '../../base/bytes.ts'
-import { stableHash } from '../../base/stable-hash.ts'
-import { ttlMsMax } from '../tree/operation.ts'
+import { bufferOf } from '../../../base/bytes.ts'
+import { stableHash } from '../../../base/stable-hash.ts'
+import { ttlMsMax } from '../../tree/operation.ts'
 
 const buckets = 4096
 const headerBytes = 7
