@@ -72,6 +72,11 @@ const table: Readonly<Record<string, Row>> = {
     valid: 'jobs mails retry broken',
     wrongState: ['jobs mails retry later', 'rejected', /job later is waiting/],
   },
+  'jobs NAME cancel': {
+    unknown: ['jobs mails cancel --group bnak', 'notFound', /no jobs of the group bnak/],
+    valid: 'jobs mails cancel later',
+    wrongState: ['jobs mails cancel --group idle', 'notFound', /no jobs of the group idle/],
+  },
   'jobs NAME cancel ID': {
     unknown: ['jobs mails cancel latre', 'notFound', /did you mean "later"/],
     valid: 'jobs mails cancel later',
@@ -91,6 +96,11 @@ const table: Readonly<Record<string, Row>> = {
     unknown: ['jobs puased resume', 'notFound', /did you mean "paused"/],
     valid: 'jobs paused resume',
     wrongState: ['jobs mails resume', 'alreadyApplied', /not paused/],
+  },
+  'jobs NAME limit': {
+    unknown: ['jobs invoices limit --rate 5/1s', 'notFound', inNamespace],
+    valid: 'jobs mails limit --rate 5/1s',
+    wrongState: ['jobs mails limit --rate none', 'alreadyApplied', /no limits/],
   },
   'queues PATH remove ID': {
     unknown: ['queues /orders remove <waiting>', 'notFound', /did you mean "\/shop\/orders"/],
@@ -206,6 +216,8 @@ function pageRequestOf([command, target, word, last, fifth]: readonly string[]):
   if (command === 'free') return ['free', { path: target }]
   if (command === 'transfer') return ['transfer', { name: target }]
   if (command === 'jobs' && word === 'retry' && last === undefined) return ['retry', { name: target }]
+  if (command === 'jobs' && word === 'limit') return undefined
+  if (command === 'jobs' && last === '--group') return ['jobs', { name: target, action: `${word}Group`, id: fifth }]
   if (command === 'jobs' && word === 'send') return ['send', { name: target, id: last, event: fifth }]
   if (command === 'jobs') return ['jobs', { name: target, action: word, id: last }]
   const action = workActions[`${command} ${word}`]
@@ -281,6 +293,7 @@ describe('a mutating CLI command', () => {
     await assert.rejects((await mails.submit('broken', { id: 'broken' })).result())
     await mails.submit('later', { id: 'later', delayMs: 3_600_000 })
     await mailer.close()
+    await mails.group('idle').pause()
     await shop.jobs('invoices').submit(1)
     await coord.jobs('paused').submit(1)
     await apply('jobs paused pause')
