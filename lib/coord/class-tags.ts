@@ -10,6 +10,7 @@ import { DoubleBarrier } from '../recipes/barriers/double-barrier.ts'
 import { Counter } from '../recipes/counters/counter.ts'
 import { Ids, Names } from '../recipes/counters/names.ts'
 import { Job } from '../recipes/jobs/job.ts'
+import { JobGroup } from '../recipes/jobs/job-group.ts'
 import { Jobs } from '../recipes/jobs/jobs.ts'
 import { KeyValue } from '../recipes/key-value/key-value.ts'
 import { FenceGate } from '../recipes/locks/fencing.ts'
@@ -27,7 +28,7 @@ import { SubmittedTask, Workers } from '../recipes/workers/workers.ts'
 export function tagClasses(): void {
   const classes = [
     ...[Emitter, Transaction, Watch, Held, MultiLock, Semaphore, FenceGate, Barrier, DoubleBarrier],
-    ...[Job, Jobs, Workers, SubmittedTask, Queue, SynchronousQueue, Topic, TopicSubscription],
+    ...[Job, JobGroup, Jobs, Workers, SubmittedTask, Queue, SynchronousQueue, Topic, TopicSubscription],
     ...[Registration, Names, Ids, Counter, KeyValue, RateLimit],
   ]
   for (const { prototype } of classes)

@@ -273,7 +273,7 @@ add('SynchronousQueue', (client) => client.synchronousQueue('/a'), {
   take: (queue, options) => queue.take(options),
 })
 add('Workers', (client) => client.workers('/a'), {
-  partition: (workers) => workers.partition({ b: 1 }),
+  partition: (workers, options) => workers.partition({ b: 1 }, options),
   status: (workers) => workers.status(),
   submit: (workers) => workers.submit(1),
   work: (workers, options) => workers.work(nothing, options),
@@ -290,11 +290,24 @@ add('TaskRun', runningTask, { report: ({ run }) => run.report(1) })
 add('Jobs', (client) => client.jobs('a'), {
   counts: (jobs) => jobs.counts(),
   failed: (jobs) => jobs.failed(),
+  groups: (jobs) => jobs.groups(),
+  limits: (jobs) => jobs.limits(),
   list: (jobs) => jobs.list('failed'),
   pause: (jobs) => jobs.pause(),
   resume: (jobs) => jobs.resume(),
+  setLimits: (jobs) => jobs.setLimits({ sizeMaxPerGroup: 10 }),
   submit: (jobs) => jobs.submit(1),
   work: (jobs, options) => jobs.work(nothing, options),
+})
+add('JobGroup', (client) => client.jobs('a').group('b'), {
+  cancel: (group) => group.cancel(),
+  limits: (group) => group.limits(),
+  list: (group) => group.list('failed'),
+  pause: (group) => group.pause(),
+  resume: (group) => group.resume(),
+  retry: (group) => group.retry(),
+  setLimits: (group) => group.setLimits({ sizeMax: 10 }),
+  status: (group) => group.status(),
 })
 add('Job', (client) => client.jobs('a').submit(1), {
   cancel: (job) => job.cancel(),

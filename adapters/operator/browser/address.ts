@@ -14,7 +14,7 @@ const encoded = (text: string): string => text.split('/').map(encodeURIComponent
 /** A parameter that is undefined, empty or 0 is left out of the address. */
 export type Params = Readonly<Record<string, string | number | undefined>>
 
-export const paramsOf = (hash: string): URLSearchParams => new URLSearchParams(/\?(.*)$/s.exec(hash)?.[1])
+export const paramsOf = (hash: string): URLSearchParams => new URLSearchParams(hash.replace(/^[^?]*/, ''))
 
 /** Returns a link with some of its parameters changed. */
 export function withParams(href: string, changes: Params): string {

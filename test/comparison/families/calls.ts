@@ -14,6 +14,9 @@ const moments: Record<string, (disruption: Disruption) => number> = {
   after: ({ ms }) => ms + 3000,
 }
 
+/** The methods that the last release lacks. */
+const newCalls = /^JobGroup\.|^Jobs\.(?:groups|limits|setLimits)$/
+
 function recordEvents(handle: unknown): Set<string> | undefined {
   if (!(handle instanceof EventEmitter)) return undefined
   const events = new Set<string>()
@@ -32,7 +35,7 @@ async function callAll(
   const { ensemble, client, coord, remote } = deployment
   const opening = [...rows]
     // That zxid never arrives, so the call would delay all later calls of the session.
-    .filter(([name]) => name !== 'Client.awaitZxid' && !skipped.test(name))
+    .filter(([name]) => name !== 'Client.awaitZxid' && !skipped.test(name) && !newCalls.test(name))
     .filter(([name]) => remote === undefined || !name.startsWith('Coord.'))
     .map(async ([name, { open, call }]) => {
       const handle = await open(adapt(client.namespace(`/${name}`)), coord)

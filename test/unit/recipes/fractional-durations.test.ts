@@ -1,5 +1,6 @@
 /** A computed duration often has a fraction of a millisecond, which is rounded up. */
 import assert from 'node:assert/strict'
+import { bucketOf } from '../../../lib/core/jobs/records/kept-ids.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 
 describe('a duration with a fraction @slow', () => {
@@ -16,7 +17,7 @@ describe('a duration with a fraction @slow', () => {
       '/key-value/store/sum': () => coord.keyValue('store').add('sum', 1, { ttlMs: ms }),
       '/claims/key': () => coord.claim('key', { keptMs: ms }),
       '/once/key/done': () => coord.runOnce('key', () => {}, { keptMs: ms }),
-      '/jobs/mails/taken/a': () => coord.jobs('mails').submit(1, { id: 'a', idKeptMs: ms }),
+      [`/jobs/mails/taken/${bucketOf('a')}`]: () => coord.jobs('mails').submit(1, { id: 'a', idKeptMs: ms }),
       '/jobs/mails/ended/b': async () => (await coord.jobs('mails').submit(1, { id: 'b', keptMs: ms })).result(),
     }
     for (const [path, write] of Object.entries(writes))

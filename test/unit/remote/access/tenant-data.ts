@@ -22,7 +22,7 @@ async function populateJobs(owner: Client<unknown>): Promise<void> {
   const jobs = owner.jobs('j')
   const worker = await jobs.work(
     async (_, run) => {
-      if (run.id === 'failed') throw new Error(secret)
+      if (run.id.startsWith('failed')) throw new Error(secret)
       if (run.id === 'steps') await run.step(secret, () => secret).then(() => run.waitFor('go'))
       return secret
     },
@@ -31,7 +31,12 @@ async function populateJobs(owner: Client<unknown>): Promise<void> {
   worker.on('failed', () => {})
   await jobs.submit(secret, { id: 'steps' })
   for (const id of ['done', 'failed']) await (await jobs.submit(secret, { id, keptMs: day })).result().catch(() => {})
+  await (await jobs.submit(secret, { id: 'failed in a group', group: secret })).result().catch(() => {})
   await worker.close()
+  await jobs.submit(secret, { group: secret })
+  await jobs.group('paused').pause({ reason: secret })
+  await jobs.group('paused').setLimits({ sizeMax: 10 })
+  await jobs.setLimits({ sizeMaxPerGroup: 10 })
   await jobs.submit(secret, { id: 'waiting' })
   await owner.jobs('paused').pause()
   for (const name of ['work', 'flow']) await owner.jobs(name).submit(secret)
