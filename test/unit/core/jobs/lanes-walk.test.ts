@@ -404,7 +404,9 @@ describe('order keys, limits and dead letters in the job dispatcher @slow', () =
     const earlier = (await import(chunk)) as Build
     const reached = new Set<string>()
     const first = firstSeed()
-    for (let seed = first; seed < first + Number(process.env['WALKS'] ?? 6); seed += 1) {
+    // The first six seeds reach every situation. Arbitrary seeds need more walks for that.
+    const walks = Number(process.env['WALKS'] ?? (process.env['CI_FULL'] === '1' ? 40 : 6))
+    for (let seed = first; seed < first + walks; seed += 1) {
       const walk = new Walk(seed, earlier)
       try {
         for (let step = 0; step < 900; step += 1) {
