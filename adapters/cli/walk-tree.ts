@@ -11,7 +11,7 @@ import type { AclEntry, Quota, Stat } from '../../lib/index.ts'
 export interface TreeSource {
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>
   getData(path: string): Promise<{ readonly data: Uint8Array | undefined; readonly stat: Stat }>
-  /** A backup also has `storedAcl`, with which the copy of a node that inherits its ACL goes on inheriting. */
+  /** A backup also provides `storedAcl`, which preserves ACL inheritance when a node is copied. */
   getAcl(path: string): Promise<{
     readonly acl: readonly AclEntry[]
     readonly stat: Stat

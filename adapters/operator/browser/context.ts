@@ -35,7 +35,7 @@ export interface Action {
    * aborts.
    */
   readonly canStop?: boolean
-  /** A text field in the dialog. With `initial`, it is an editor with several lines. */
+  /** A text field in the dialog. If `initial` is set, it is a multi-line editor. */
   readonly input?: { readonly label: string; readonly initial?: string } | undefined
   /** Loads the action that the dialog shows instead, if the row has only some of its targets. */
   readonly load?: (() => Promise<Action>) | undefined

@@ -11,7 +11,7 @@ import { historyPathOf } from './steps/step-journal.ts'
 /** A workflow survives a brief failure. One that keeps failing may have recorded a stale result, and starts afresh. */
 const stuckAfter = { failures: 5, backoffMs: 60_000 } as const
 
-/** Resolves when the job is gone or makes no progress. A session that may not read the job cannot tell, and goes on. */
+/** Resolves when the job is gone or makes no progress, or immediately if the session may not read the job. */
 export function untilReplaceable(
   context: RecipeContext,
   paths: JobsPaths,

@@ -380,7 +380,7 @@ describe('an inherited ACL @slow', () => {
     )
 
   scenario(
-    "goes on following after a barrier has kept another recipe's parent",
+    "keeps inheriting after a barrier has kept another recipe's parent",
     async ({ owner, service, exposed, sleep }) => {
       await owner.setAcl('/payroll', [entry('owner'), entry('shop', 'c'), anyone('r')])
       await service.addAuth('digest', 'shop:pw')

@@ -146,7 +146,7 @@ class Walk {
   step(): void {
     const random = this.#random
     const root = random.pick(roots)
-    // The clock mostly stands still, so that the dead letters of different queues have the same age.
+    // The clock rarely advances, so that the dead letters of different queues have the same age.
     if (random.chance(0.05)) this.#clockMs += week / 2
     this.#pressure = random.chance(0.02) ? pressure : undefined
     const job = { name: random.pick(['ann', 'bob']), data: bytes(`{"key":"${this.#newKey()}"}\n`) }
