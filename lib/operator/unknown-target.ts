@@ -2,10 +2,10 @@
 
 import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
 import { CoordError, hasCode } from '../base/errors.ts'
+import { findWork, type WorkKind } from '../overviews/find.ts'
 import { listChildren } from '../recipes/common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { findWork, type WorkKind } from '../recipes/overviews/find.ts'
 import { closeMatches, didYouMean, suggestionText } from './suggestions.ts'
 
 /**

@@ -2,20 +2,15 @@
 
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
+import { type ConfigurationOverview, configurationOverview } from '../overviews/configuration.ts'
+import { findWork, type WorkKind } from '../overviews/find.ts'
+import { dispatchedQueues } from '../overviews/job-queues.ts'
+import { type QueueItemOverview, type QueueOverview, queueOverview } from '../overviews/queue.ts'
+import { type ScheduleOverview, scheduleOverview } from '../overviews/schedule.ts'
+import { type ServiceOverview, serviceOverview } from '../overviews/service.ts'
+import { type TaskOverview, type WorkerOverview, type WorkersOverview, workersOverview } from '../overviews/workers.ts'
 import { isTransient } from '../recipes/common/failures.ts'
 import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
-import { type ConfigurationOverview, configurationOverview } from '../recipes/overviews/configuration.ts'
-import { findWork, type WorkKind } from '../recipes/overviews/find.ts'
-import { dispatchedQueues } from '../recipes/overviews/job-queues.ts'
-import { type QueueItemOverview, type QueueOverview, queueOverview } from '../recipes/overviews/queue.ts'
-import { type ScheduleOverview, scheduleOverview } from '../recipes/overviews/schedule.ts'
-import { type ServiceOverview, serviceOverview } from '../recipes/overviews/service.ts'
-import {
-  type TaskOverview,
-  type WorkerOverview,
-  type WorkersOverview,
-  workersOverview,
-} from '../recipes/overviews/workers.ts'
 import type { PossiblyStale, ProcessView } from './shapes.ts'
 
 export type { ConfigurationOverview, JobsOverview, ScheduleOverview, ServiceOverview }

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
-import { allJobs } from '../../../lib/recipes/overviews/job-queues.ts'
+import { allJobs } from '../../../lib/overviews/job-queues.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { listRecursively, printTree } from '../../support/tree-commands.ts'
 import { VirtualFleet } from '../remote/fleet.ts'

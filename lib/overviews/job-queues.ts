@@ -1,11 +1,11 @@
 /** Finds and summarizes all job queues, for operators and metrics. */
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { ignoring } from '../../base/errors.ts'
-import { readAhead } from '../../base/read-ahead.ts'
-import { childCount, listChildren, statsIn } from '../common/parents.ts'
-import { absolutePath, below, nameOf, parentOf } from '../common/paths.ts'
-import { retryAcrossSessions } from '../common/retries.ts'
-import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../jobs/overview.ts'
+import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
+import { ignoring } from '../base/errors.ts'
+import { readAhead } from '../base/read-ahead.ts'
+import { childCount, listChildren, statsIn } from '../recipes/common/parents.ts'
+import { absolutePath, below, nameOf, parentOf } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
+import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../recipes/jobs/overview.ts'
 import { findWork } from './find.ts'
 
 /** The number of parent nodes that `walk` visits. */

@@ -1,14 +1,14 @@
 /** The operator overview of a schedule. */
 
-import type { RecipeContext } from '../../api/recipe-context.ts'
-import { CoordError } from '../../base/errors.ts'
-import { nameIn, type ProcessRecord } from '../common/holder-data.ts'
-import { toJson } from '../common/json.ts'
-import { type NodeContent, readNode } from '../common/nodes.ts'
-import { below } from '../common/paths.ts'
-import { retryAcrossSessions } from '../common/retries.ts'
-import { rewrite } from '../common/rewrite.ts'
-import { lockStatusIn } from '../locks/lock-status.ts'
+import type { RecipeContext } from '../api/recipe-context.ts'
+import { CoordError } from '../base/errors.ts'
+import { nameIn, type ProcessRecord } from '../recipes/common/holder-data.ts'
+import { toJson } from '../recipes/common/json.ts'
+import { type NodeContent, readNode } from '../recipes/common/nodes.ts'
+import { below } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
+import { rewrite } from '../recipes/common/rewrite.ts'
+import { lockStatusIn } from '../recipes/locks/lock-status.ts'
 import {
   completed,
   type FiringRecord,
@@ -16,8 +16,8 @@ import {
   nextOpen,
   type SchedulePause,
   scheduleIn,
-} from '../schedules/schedule-record.ts'
-import { timesNamed } from '../schedules/schedule-times.ts'
+} from '../recipes/schedules/schedule-record.ts'
+import { timesNamed } from '../recipes/schedules/schedule-times.ts'
 
 export interface ScheduleOverview {
   /** The schedule's path. */

@@ -2,13 +2,13 @@
  * A read-only recipe context over a member's local replica. It needs no session, so operators can inspect recipes
  * without a quorum and regardless of ACLs.
  */
-import { yieldIfNeeded } from '../../api/events/slices.ts'
-import { type RecipeContext, type RecipeSession, uniqueName } from '../../api/recipe-context.ts'
-import { codecOf } from '../../api/values/values.ts'
-import type { ChildrenOptions, ReadRequest } from '../../api/znodes.ts'
-import { CoordError } from '../../base/errors.ts'
-import type { IndexRead } from '../../core/jobs/index-reads.ts'
-import type { OperatedNode, Operating } from '../../ports/operating.ts'
+import { yieldIfNeeded } from '../api/events/slices.ts'
+import { type RecipeContext, type RecipeSession, uniqueName } from '../api/recipe-context.ts'
+import { codecOf } from '../api/values/values.ts'
+import type { ChildrenOptions, ReadRequest } from '../api/znodes.ts'
+import { CoordError } from '../base/errors.ts'
+import type { IndexRead } from '../core/jobs/index-reads.ts'
+import type { OperatedNode, Operating } from '../ports/operating.ts'
 
 type Reads = Pick<
   RecipeSession,

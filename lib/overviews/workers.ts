@@ -1,12 +1,20 @@
 /** The operator overview of a `workers` pool and its tasks. */
 
-import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { pushAll } from '../../base/arrays.ts'
-import { type Child, childCount, listChildren, readAll, readChildren, readPaths, statsIn } from '../common/parents.ts'
-import { below } from '../common/paths.ts'
-import { retryAcrossSessions } from '../common/retries.ts'
-import { parseProgress } from '../jobs/job-progress.ts'
-import { countDraining, type JobCounts } from '../jobs/overview.ts'
+import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
+import { pushAll } from '../base/arrays.ts'
+import {
+  type Child,
+  childCount,
+  listChildren,
+  readAll,
+  readChildren,
+  readPaths,
+  statsIn,
+} from '../recipes/common/parents.ts'
+import { below } from '../recipes/common/paths.ts'
+import { retryAcrossSessions } from '../recipes/common/retries.ts'
+import { parseProgress } from '../recipes/jobs/job-progress.ts'
+import { countDraining, type JobCounts } from '../recipes/jobs/overview.ts'
 import {
   assignmentOf,
   failureOf,
@@ -16,7 +24,7 @@ import {
   type WorkerStatus,
   type WorkersPaths,
   workerOf,
-} from '../workers/workers-tree.ts'
+} from '../recipes/workers/workers-tree.ts'
 
 export interface WorkersOverview extends JobCounts {
   /** The path of the task list. */

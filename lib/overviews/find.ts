@@ -3,14 +3,14 @@
  * path, so the search covers the whole tree except the recipes' internal nodes.
  */
 
-import type { RecipeSession } from '../../api/recipe-context.ts'
-import { ignoring } from '../../base/errors.ts'
-import { listChildren, statsIn } from '../common/parents.ts'
-import { below, isUniqueName, nameOf, parentOf } from '../common/paths.ts'
-import { historyName, rollOutName } from '../config/revision-records.ts'
-import { areJobs } from '../jobs/overview.ts'
-import { isItem, queuePathsOf } from '../queues/queue-tree.ts'
-import { pathsOf } from '../workers/workers-tree.ts'
+import type { RecipeSession } from '../api/recipe-context.ts'
+import { ignoring } from '../base/errors.ts'
+import { listChildren, statsIn } from '../recipes/common/parents.ts'
+import { below, isUniqueName, nameOf, parentOf } from '../recipes/common/paths.ts'
+import { historyName, rollOutName } from '../recipes/config/revision-records.ts'
+import { areJobs } from '../recipes/jobs/overview.ts'
+import { isItem, queuePathsOf } from '../recipes/queues/queue-tree.ts'
+import { pathsOf } from '../recipes/workers/workers-tree.ts'
 
 const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
 export type WorkKind = (typeof workKinds)[number]
