@@ -6,7 +6,7 @@ import { recentNodesMax } from '../../lib/core/tree/node-store.ts'
 import { loadedThresholds, lowerThresholds } from '../support/thresholds/index.ts'
 import { smallLimits, smallValues } from '../support/thresholds/table.ts'
 
-const folders = ['api', 'core', 'recipes', 'remote', 'runtime', 'wire']
+const folders = ['api', 'core', 'overviews', 'recipes', 'remote', 'runtime', 'wire']
   .map((name) => `lib/${name}`)
   .concat(['adapters/storage-file', 'adapters/storage-level', 'adapters/storage-shared'])
 

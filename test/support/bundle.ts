@@ -6,7 +6,7 @@ import { build, type Plugin } from 'esbuild'
 import { applyEdit, type Edit } from '../simulation/mutants/mutant.ts'
 
 const root = resolve(import.meta.dirname, '../..')
-const threadProgram = 'lib/thread/worker.ts'
+const threadProgram = 'lib/modes/thread/worker.ts'
 
 export class Bundle implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'embedded-coord-bundle-'))
@@ -69,9 +69,9 @@ function threadIn(bundle: Bundle): Plugin {
   return {
     name: 'thread',
     setup: (bundler) =>
-      bundler.onLoad({ filter: /[\\/]lib[\\/]thread[\\/]start\.ts$/ }, () => ({
+      bundler.onLoad({ filter: /[\\/]modes[\\/]thread[\\/]start\.ts$/ }, () => ({
         contents,
-        resolveDir: join(root, 'lib/thread'),
+        resolveDir: join(root, 'lib/modes/thread'),
       })),
   }
 }

@@ -39,7 +39,7 @@ export class JobDispatcherClient implements Assigner {
    * those assignments.
    *
    * If the local ensemble member runs in a separate thread, that thread requeues the jobs when the worker's event loop
-   * stalls (thread/stalled-jobs.ts). Detection must start before the worker can receive a job, because even the first
+   * stalls (modes/thread/stalled-jobs.ts). Detection must start before the worker can receive a job, because even the first
    * job could block the event loop.
    */
   onRegistering(session: RecipeSession, inbox: string): void {

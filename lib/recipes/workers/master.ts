@@ -168,7 +168,7 @@ export class Master {
     scope.endWith({ path: waiter.path, czxid: waiter.token })
     scope.endIfDenied(this.#paths.masters)
     // Register the election node for stall detection. If the ensemble member runs in a separate thread, it can detect
-    // that this event loop has stalled and pass the master role to the next worker (thread/stalled-jobs.ts).
+    // that this event loop has stalled and pass the master role to the next worker (modes/thread/stalled-jobs.ts).
     const guard = waiter.session.guard(waiter.path, waiter.token)
     const planner = this.#options.planner()
     /** Aborted to wake the loop below when there may be new assignments to write. */

@@ -1,11 +1,11 @@
 /** A session factory that reaches its member through the worker thread protocol, with both sides on the same clock. */
 import type { SessionFactoryContext } from '../../../lib/join/join-context.ts'
+import { GuardRegistry } from '../../../lib/modes/thread/guard-registry.ts'
+import { MainClock, pulse, pulseBytes } from '../../../lib/modes/thread/main-clock.ts'
+import { SessionServer } from '../../../lib/modes/thread/session-server.ts'
+import { ThreadConnector } from '../../../lib/modes/thread/thread-connector.ts'
 import type { SessionFactory } from '../../../lib/ports/session-link.ts'
-import { GuardRegistry } from '../../../lib/thread/guard-registry.ts'
-import { MainClock, pulse, pulseBytes } from '../../../lib/thread/main-clock.ts'
-import { SessionServer } from '../../../lib/thread/session-server.ts'
-import { ThreadConnector } from '../../../lib/thread/thread-connector.ts'
-import { channelPair } from '../../unit/thread/threaded.ts'
+import { channelPair } from '../../unit/modes/thread/threaded.ts'
 
 /** Overrides the default, which is the session timeout, because tests use short timeouts. */
 const stallAllowanceMs = 1_000

@@ -19,8 +19,8 @@ import { installPacked } from '../../support/install.ts'
 const folders = [
   'unit/base',
   'unit/system',
-  'unit/share',
-  'unit/thread',
+  'unit/modes/share',
+  'unit/modes/thread',
   'integration/adapters/cli',
   'integration/adapters/storage-file',
 ]
