@@ -6,7 +6,9 @@ import { type Client, CREATOR_ALL_ACL, type WatchEvent } from '../../../lib/inde
 import type { CallFrame, ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
+import { advanceUntil } from '../../support/until.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import type { VirtualFleet } from './fleet.ts'
 import { betweenSessions, connectMoving, coordOf, move, otherThan, startFleet, withWindow } from './moves.ts'
 
 const test = testWith(() => startFleet({ limits: withWindow(2000) }))
@@ -144,23 +146,51 @@ describe('a persistent watch without onGap', () => {
     assert.deepEqual(lines, ['created /0'])
   })
 
-  test('gets a gap instead of repeated events if the session is lost within a transaction', async (fleet) => {
-    let isCut = false
-    const misread = (frame: ItemFrame): ItemFrame => {
-      const first = frame.items.findIndex((item) => item.kind === 'event')
-      if (isCut || first < 0) return frame
-      isCut = true
-      fleet.isolate(remote)
-      return { ...frame, items: frame.items.slice(0, first + 1), zxid: 0n }
+  describe('whose session is lost within a transaction', () => {
+    const events = ['created /a', 'changed /a', 'changed /a', 'created /b']
+
+    /** Cuts the connection after each of `counts` further events, and lets the session expire each time. */
+    async function interrupted(fleet: VirtualFleet, counts: readonly number[]): Promise<string[][]> {
+      const left = [...counts]
+      let isArmed = true
+      const misread = (frame: ItemFrame): ItemFrame => {
+        const first = frame.items.findIndex((item) => item.kind === 'event')
+        const count = isArmed && first >= 0 ? left.shift() : undefined
+        if (count === undefined) return frame
+        isArmed = false
+        fleet.isolate(remote)
+        return { ...frame, items: frame.items.slice(0, first + count), zxid: 0n }
+      }
+      const remote = connectMoving(fleet, { misread })
+      const [persistent, oneShot] = [recorder(), recorder()]
+      await fleet.until(remote.client.addWatch('/', 'persistent-recursive', persistent.listener))
+      for (const path of ['/a', '/b']) await fleet.until(remote.client.exists(path, { watch: oneShot.listener }))
+      const writer = otherThan(fleet, remote)
+      const change = { type: 'setData', path: '/a', data: '' } as const
+      await fleet.until(writer.multi([{ type: 'create', path: '/a' }, change, change, { type: 'create', path: '/b' }]))
+      await fleet.until(writer.delete('/b'))
+      for (const _ of counts) {
+        await advanceUntil(fleet, () => !isArmed, 'the connection is cut')
+        await betweenSessions(fleet, remote, () => {})
+        isArmed = true
+      }
+      await fleet.until(remote.client.sync())
+      assert.deepEqual(left, [])
+      return [persistent.lines, oneShot.lines]
     }
-    const remote = connectMoving(fleet, { misread })
-    const { lines, listener } = recorder()
-    await fleet.until(remote.client.addWatch('/', 'persistent-recursive', listener))
-    await fleet.until(otherThan(fleet, remote).multi(['/a', '/b'].map((path) => ({ type: 'create', path }))))
-    await fleet.advance(100)
-    await betweenSessions(fleet, remote, () => {})
-    await fleet.until(remote.client.sync())
-    assert.deepEqual(lines, ['created /a', 'gap /'])
+
+    for (const counts of [[1], [2], [3], [4], [2, 1]])
+      test(`gets each event once, if its sessions end after ${counts.join(' and ')} of them`, async (fleet) => {
+        assert.deepEqual(await interrupted(fleet, counts), [
+          [...events, 'deleted /b'],
+          ['created /a', 'created /b'],
+        ])
+      })
+
+    test('gets a gap instead of repeated events if the next session is lost during its replay', async (fleet) => {
+      const [lines] = await interrupted(fleet, [1, 3])
+      assert.deepEqual(lines, [...events.slice(0, 3), 'gap /'])
+    })
   })
 
   it('gets a gap if its read-only client resumes it without a quorum, and a snapshot follows @slow', async () => {

@@ -8,9 +8,14 @@ import type { WatchEvent } from '../../ports/session-link.ts'
 const eventKeyOf = ({ zxid, type, path }: WatchEvent): string => `${zxid} ${type} ${path}`
 
 export class RecentEvents {
-  #events: WatchEvent[] = []
+  #events: WatchEvent[]
   /** How often each event is expected again. One transaction can cause the same event several times. */
   readonly #repeats = new Map<string, number>()
+
+  constructor(delivered: readonly WatchEvent[] = []) {
+    this.#events = [...delivered]
+    this.expectReplay()
+  }
 
   /** Records an event, and returns false if it has already been delivered. */
   add(event: WatchEvent): boolean {
@@ -18,6 +23,10 @@ export class RecentEvents {
     if (repeats > 0) this.#repeats.set(eventKeyOf(event), repeats - 1)
     else this.#events.push(event)
     return repeats === 0
+  }
+
+  all(): WatchEvent[] {
+    return [...this.#events]
   }
 
   get isEmpty(): boolean {
