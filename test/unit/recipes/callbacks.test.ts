@@ -53,6 +53,30 @@ describe('error handling for application callbacks', () => {
     assert.equal(caught.length, 1)
   })
 
+  for (const isAsync of [false, true])
+    test(`warns when a topic's listener ${isAsync ? 'rejects' : 'throws'}, and delivers the next message`, async (ensemble, [
+      a,
+    ]) => {
+      const topic = a.namespace('/', { valueEncoding: 'json' }).topic<number>('/prices')
+      const received: number[] = []
+      const listener = (price: number): void => {
+        if (price < 0) throw new Error('of the application')
+        received.push(price)
+      }
+      const warnings = await warningsDuring(async () => {
+        await topic.subscribe(isAsync ? async (price) => listener(price) : listener)
+        for (const price of [-1, -1, 2, -1, 3]) await topic.publish(price)
+        await ensemble.advance(10)
+      })
+      assert.deepEqual(received, [2, 3])
+      assert.deepEqual(
+        warnings.map(
+          ({ message, detail }) => /topic \/prices failed/.test(message) && /of the application/.test(detail),
+        ),
+        [true, true],
+      )
+    })
+
   test('warns when onElected, a job or a task throws and there is no `failed` listener', async (ensemble, [a]) => {
     const fail = (): never => {
       throw new Error('of the application')
