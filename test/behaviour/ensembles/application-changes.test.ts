@@ -246,9 +246,9 @@ const rows: Readonly<Record<string, Row>> = {
     cleanUp: ({ admin }) => admin.setData('/old', undefined),
     expected: '2 3 3 3 3 2',
   },
-  'a semaphore ignores a lock': {
+  'a semaphore on a new path ignores a lock': {
     observe: overlaps(({ coord, version }, work) =>
-      version ? withLease(coord, 1, work) : coord.withLock('/old', work),
+      version ? withLease(coord, 1, work) : coord.withLock('/lock', work),
     ),
     expected: '1 2 1 2 1',
   },
@@ -319,7 +319,7 @@ const rows: Readonly<Record<string, Row>> = {
     deploys: 2,
     observe: overlaps(({ coord, version }, work) => {
       const inner = version > 0 ? () => withLease(coord, 1, work) : work
-      return version < 2 ? coord.withLock('/old', inner) : inner()
+      return version < 2 ? coord.withLock('/lock', inner) : inner()
     }),
     expected: '1',
   },
