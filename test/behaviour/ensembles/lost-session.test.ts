@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { ignoring } from '../../../lib/base/errors.ts'
 import type { Client, JobRun } from '../../../lib/index.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { advanceUntil } from '../../support/until.ts'
@@ -66,13 +67,14 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         let abortedAt = Number.NaN
         const path = await ensemble.until(
           new Promise<string>((resolve) => {
-            void coord.withLock('/lock', (lock) => {
+            const working = coord.withLock('/lock', (lock) => {
               lock.signal.addEventListener('abort', () => {
                 abortedAt = ensemble.now
               })
               resolve(lock.path)
               return once(lock.signal, 'abort').then(() => ensemble.sleep(cleanupMs))
             })
+            void working.catch(ignoring('COORD_LOCK_LOST'))
           }),
         )
         let freedAt = Number.NaN
@@ -92,6 +94,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
     it('serves the calls and recipes of an aborted callback at once, and connects after it has settled', async () => {
       await using ensemble = await start(1, 300)
       const [coord] = ensemble.coords
+      let observed: unknown[] = []
       const waited = coord.withLock('/lock', async ({ path }) => {
         ensemble.pause(coord, 15_000)
         const lostAt = await onNext(coord, 'lost', () => ensemble.now)
@@ -103,9 +106,10 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         await coord.withLock('/other', () => {})
         const waitedMs = ensemble.now - lostAt
         await ensemble.sleep(3000)
-        return [waitedMs, coord.state, (await coord.exists(path)) !== undefined]
+        observed = [waitedMs, coord.state, (await coord.exists(path)) !== undefined]
       })
-      assert.deepEqual(await ensemble.until(waited), [0, 'lost', true])
+      await assert.rejects(ensemble.until(waited), { code: 'COORD_LOCK_LOST' })
+      assert.deepEqual(observed, [0, 'lost', true])
       await ensemble.advance(2000)
       assert.equal(coord.state, 'connected')
     })
@@ -129,7 +133,7 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
     it('is ended together with a next session that created nodes and was lost too', async () => {
       await using ensemble = await start(3)
       const [coord] = ensemble.coords
-      void coord.withLock('/lock', () => ensemble.sleep(25_000))
+      void coord.withLock('/lock', () => ensemble.sleep(25_000)).catch(ignoring('COORD_LOCK_LOST'))
       await ensemble.until(coord.create('/workers/first', 1, { ...ephemeral, parents: true }))
       await ensemble.advance(100)
       const found = onNext(coord, 'connected', () => coord.getChildren('/workers'))
@@ -261,7 +265,7 @@ describe('the lost session of a remote client @slow', () => {
     await using fleet = await VirtualFleet.start({ durable: true })
     const { client } = fleet.connect()
     const stop = new AbortController()
-    void client.withLock('/lock', () => once(stop.signal, 'abort'))
+    void client.withLock('/lock', () => once(stop.signal, 'abort')).catch(ignoring('COORD_LOCK_LOST'))
     await fleet.until(client.create('/worker', undefined, ephemeral))
     await fleet.advance(500)
     const found = onNext(client, 'connected', () => client.exists('/worker'))

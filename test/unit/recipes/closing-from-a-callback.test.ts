@@ -27,7 +27,11 @@ const closers: Record<string, (handle: Handle, namespace: Client<unknown>, coord
   'its coord': (_, __, coord) => coord.close(),
   'its coord with leave()': (_, __, coord) => coord.leave(),
   'its coord with a short timeout': (_, __, coord) => coord.close({ timeoutMs: 1000 }),
-  'its coord inside withLock': (_, __, coord) => coord.withLock('/lock', () => coord.close()),
+  'its coord inside withLock': (_, __, coord) =>
+    assert.rejects(
+      coord.withLock('/lock', () => coord.close()),
+      { code: 'COORD_LOCK_LOST' },
+    ),
 }
 
 describe('closing from a callback @slow', () => {
