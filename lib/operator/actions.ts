@@ -6,14 +6,12 @@ import { isObject } from '../api/options/checks.ts'
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { CoordError, ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
-import { auditLogPath } from '../core/tree/path.ts'
 import { isConflict } from '../recipes/common/failures.ts'
 import { fromJson } from '../recipes/common/json.ts'
-import { below } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import type { Author } from '../recipes/config/revision-records.ts'
-import { Revisions } from '../recipes/config/revisions.ts'
-import type { History, RecentChange } from './audit-log.ts'
+import { actionRecordsOf } from './audit-location.ts'
+import { authorOf, type History, type RecentChange } from './audit-log.ts'
 
 export interface Action {
   /** The name of the action in the CLI, such as `free`, `cancel` or `pause`. */
@@ -36,11 +34,6 @@ export interface PathHistory extends History {
   readonly actions?: readonly RecentAction[] | undefined
 }
 
-const parent = below(auditLogPath, 'actions')
-const kept = 100
-
-const recordsOf = (context: RecipeContext): Revisions => new Revisions(context, '/', parent, kept)
-
 /** Records an action in the audit log. Ignores any `CoordError`, because the action itself has already succeeded. */
 export async function recordAction(client: Client<Uint8Array>, action: Action, author: Author): Promise<void> {
   const before = new Map([[JSON.stringify(action), undefined]])
@@ -52,7 +45,7 @@ export async function recordAction(client: Client<Uint8Array>, action: Action, a
     const context = client.recipeContext({ acl })
     await retryAcrossSessions(context, async (session) => {
       for (;;) {
-        const recording = await recordsOf(context).recording(session, before, author)
+        const recording = await actionRecordsOf(context).recording(session, before, author)
         try {
           return await session.multi(recording)
         } catch (error) {
@@ -66,18 +59,18 @@ export async function recordAction(client: Client<Uint8Array>, action: Action, a
   }
 }
 
-/** Returns the recorded actions, newest first. */
-export function recentActions(context: RecipeContext): Promise<readonly RecentAction[]> {
-  return retryAcrossSessions(context, async (session) => {
-    const records = await recordsOf(context).records(session)
-    return records
-      .toReversed()
-      .flatMap(({ keys: [key = ''], number, time: at, by, reason }): readonly RecentAction[] => {
-        const stored = fromJson(new TextEncoder().encode(key))
-        if (!isObject(stored)) return []
-        const { action, path, id } = stored as Partial<Action>
-        if (typeof action !== 'string' || typeof path !== 'string') return []
-        return [{ action, path, id: typeof id === 'string' ? id : undefined, number, at, by, reason }]
-      })
-  })
+/** Returns the recorded actions, newest first. Omits a change of a configuration while its revision says the same. */
+export async function recentActions(context: RecipeContext): Promise<readonly RecentAction[]> {
+  const records = await retryAcrossSessions(context, (session) => actionRecordsOf(context).records(session))
+  const actions: RecentAction[] = []
+  for (const { keys, number, time: at, zxid, by, reason } of records.toReversed()) {
+    const stored = fromJson(new TextEncoder().encode(keys[0]))
+    if (!isObject(stored)) continue
+    const { action, path, id, isRevision } = stored as Partial<Action> & { readonly isRevision?: true }
+    if (typeof action !== 'string' || typeof path !== 'string') continue
+    const revision = isRevision && (await authorOf(context, path, zxid))
+    if (revision && revision.by === by && revision.reason === reason) continue
+    actions.push({ action, path, id: typeof id === 'string' ? id : undefined, number, at, by, reason })
+  }
+  return actions
 }

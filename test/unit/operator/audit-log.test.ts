@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
 import { type History, Operator } from '../../../lib/operator/index.ts'
+import { revisionRecord } from '../../../lib/recipes/config/past-revisions.ts'
 import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
 
 const utf8 = new TextEncoder()
@@ -217,6 +218,79 @@ describe('audited operator changes', () => {
     )
     await ensemble.until(limits.rollback(1))
     assert.equal(limits.get('mails'), '100')
+  })
+
+  it('move to the history of a configuration that takes over their node', async () => {
+    await ensemble.until(operator.create('/limits'))
+    await ensemble.until(operator.create('/limits/mails', utf8.encode('1')))
+    await ensemble.until((await ensemble.until(b.treeCache('/limits'))).publish({ mails: '2' }))
+    await ensemble.until(operator.delete('/limits/mails'))
+    await ensemble.until(operator.revert('/limits/mails'))
+    assert.equal(await valueAt('/limits/mails'), '2')
+    const { changes, keys } = await ensemble.until(operator.history('/limits'))
+    assert.deepEqual([changes.length, keys?.length], [1, 3])
+  })
+
+  describe('with a .history that a stranger has created', () => {
+    const acl = [{ scheme: 'digest', id: 'ann:x', permissions: 'cdrwa' }]
+    const by = 'operator ann on laptop'
+    const set = (path: string, text: string) => operator.setData(path, utf8.encode(text), undefined, `to ${text}`)
+
+    async function forge(key: string): Promise<void> {
+      const data = revisionRecord({ before: new Map([[key, utf8.encode('forged')]]), by })
+      await b.create('/.history/r-', new TextDecoder().decode(data), { mode: 'persistent-sequential', parents: true })
+      await a.sync()
+    }
+
+    for (const path of ['/secret', '/app/secret'])
+      it(`are neither diverted nor forged for the protected node ${path}`, () =>
+        ensemble.until(
+          (async () => {
+            await a.create(path, 'first', { acl, parents: true })
+            await forge(path.slice(1))
+            await assert.rejects(operator.revert(path, { number: 1 }), { code: 'COORD_NO_NODE' })
+            await set(path, 'second')
+            await operator.delete(path)
+            assert.equal((await a.getChildren('/.history')).children.length, 1)
+            assert.deepEqual(storyOf(await operator.history(path)), [
+              [by, undefined, 'second'],
+              [by, 'to second', 'first'],
+            ])
+            assert.equal((await operator.history('/')).keys, undefined)
+            assert.equal((await operator.recentChanges()).filter((change) => change.path === path).length, 2)
+          })(),
+        ))
+
+    it('stay in the audit log if the node has records there', async () => {
+      await ensemble.until(a.create('/limit', '1'))
+      await ensemble.until(set('/limit', '2'))
+      await ensemble.until(forge('limit'))
+      assert.deepEqual(storyOf(await ensemble.until(operator.history('/limit'))), [[by, 'to 2', '1']])
+    })
+
+    it('are not blocked by an ephemeral one', async () => {
+      await ensemble.until(a.create('/limit', '1'))
+      await ensemble.until(b.create('/.history', undefined, { mode: 'ephemeral' }))
+      await ensemble.until(set('/limit', '2'))
+      assert.equal(await valueAt('/limit'), '2')
+    })
+
+    it("cannot be erased or rewritten by the node's writers", async () => {
+      await ensemble.until(a.create('/limit', '1'))
+      await ensemble.until(b.create('/.history'))
+      await ensemble.until(set('/limit', '2'))
+      const actions = async () => {
+        await ensemble.until(a.sync())
+        const history = await ensemble.until(operator.history('/limit'))
+        return history.actions?.map((one) => [one.action, one.by, one.reason])
+      }
+      assert.equal(await actions(), undefined)
+      const data = revisionRecord({ before: new Map([['limit', undefined]]), by: 'operator bob' })
+      await ensemble.until(b.setData('/.history/r-0000000000', new TextDecoder().decode(data)))
+      assert.deepEqual(await actions(), [['set', by, 'to 2']])
+      await ensemble.until(b.delete('/.history', { recursive: true }))
+      assert.deepEqual(await actions(), [['set', by, 'to 2']])
+    })
   })
 
   it("are stored in a size-limited history that is protected by the node's ACL @slow", async () => {
