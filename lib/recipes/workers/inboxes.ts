@@ -1,6 +1,9 @@
 /** The data of an inbox whose worker closed without a run. Earlier releases ignore it. */
 export const closedIdle: Uint8Array = Uint8Array.of(0x31)
 
+/** The data of an inbox whose worker has failed many runs in a row (worker-health.ts). */
+export const failing: Uint8Array = Uint8Array.of(0x32)
+
 /**
  * Tracks the contents of each worker's inbox (the parent node of its assignments), including the inboxes of dead
  * workers. An inbox and its items may be reported in any order.
