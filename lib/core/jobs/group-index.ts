@@ -7,6 +7,7 @@
  */
 import { Heap } from '../../base/heap.ts'
 import { type SubmittedJob, wasSubmittedBefore } from './group-order.ts'
+import { type Placed, unplaced } from './ready-order.ts'
 import type { JobLabels } from './records/records.ts'
 
 export interface IndexedJob extends SubmittedJob, JobLabels {
@@ -30,7 +31,7 @@ interface Group {
   orderedBytes: number
 }
 
-interface Member extends SubmittedJob {
+interface Member extends SubmittedJob, Placed {
   readonly lane: Lane
   readonly bytes: number
 }
@@ -98,12 +99,12 @@ export class GroupIndex {
   }
 
   orderKeyOf(job: string): string {
-    return this.#memberOf(job)?.lane.orderKey ?? ''
+    return this.memberOf(job)?.lane.orderKey ?? ''
   }
 
   /** Returns the name of the job or dead letter that keeps this job from starting. */
   blockerOf(job: string): string | undefined {
-    const member = this.#memberOf(job)
+    const member = this.memberOf(job)
     if (member === undefined || freeJobOf(member.lane) === member) return undefined
     return member.lane.holders?.[0] ?? member.lane.first?.name
   }
@@ -118,7 +119,7 @@ export class GroupIndex {
     }
     const lane = this.#openLane(group, orderKey)
     // A retried dead letter has a new czxid. It was the first of its lane when it failed, and becomes the first again.
-    const member = { name, czxid: isRetried ? 0n : czxid, key, lane, bytes }
+    const member = { name, czxid: isRetried ? 0n : czxid, key, lane, bytes, position: unplaced }
     this.#jobs.set(name, member)
     this.#memberCount += 1
     group.orderedBytes += bytes
@@ -198,7 +199,8 @@ export class GroupIndex {
     this.#settle(lane, undefined)
   }
 
-  #memberOf(job: string): Member | undefined {
+  /** Returns the entry of a job that has an order key. */
+  memberOf(job: string): Member | undefined {
     const found = this.#laneCount === 0 ? undefined : this.#jobs.get(job)
     return found !== undefined && 'lane' in found ? found : undefined
   }

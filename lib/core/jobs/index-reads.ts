@@ -1,23 +1,31 @@
 /**
- * Answers a session's questions about a queue from the dispatcher's index: its groups, the jobs of one group, and what
- * holds a job back. The tree could answer them too, but only by reading every job.
+ * Answers a session's questions about a queue from the dispatcher's index: its groups, the jobs of one group, the oldest
+ * jobs, and what holds a job back. The tree could answer them too, but only by reading every job.
  */
 import { Heap } from '../../base/heap.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { DispatchIndex } from './dispatch-index.ts'
-import { type LimitsRecord, limitNameOf, limitsIn } from './records/limit-records.ts'
-import { recordIn } from './records/records.ts'
+import { findLimit } from './group-limits.ts'
+import { isReadyBefore, type ReadyJob } from './ready-order.ts'
+import { type LimitKind, type LimitsRecord, limitsIn } from './records/limit-records.ts'
+import { recordIn, startOptionsOf } from './records/records.ts'
 
 export interface IndexRead {
   readonly type: 'getJobIndex'
   /** The path of the queue's root. */
   readonly path: string
-  /** `items` and `failed` list the nodes of the group in `names`. `groups` describes that group, or else all groups. */
-  readonly view: 'items' | 'failed' | 'groups' | 'blockers'
+  /**
+   * `items` and `failed` list the nodes of the group in `names`. `groups` describes that group, or else all groups.
+   * `waiting` lists the waiting jobs of that group, or else of the queue, by their ready time. `oldest` lists all unfinished
+   * jobs outside paused groups in that order. `counts` has one entry, and saves a client the round trips of counting.
+   */
+  readonly view: keyof IndexEntries
   /** For `blockers`, the names of jobs. Otherwise at most one group. */
   readonly names: readonly string[]
   readonly after?: string | undefined
+  /** For `waiting` and `oldest`, the ready time of the job `after`. */
+  readonly afterTime?: number | undefined
   readonly limit?: number | undefined
 }
 
@@ -54,23 +62,74 @@ export interface GroupEntry {
   readonly limits: LimitsRecord
 }
 
+/** The number of jobs in each state. */
+export interface JobCounts {
+  /** The number of jobs that are waiting, including delayed jobs and jobs in backoff. */
+  readonly waiting: number
+  /** The number of jobs that are assigned to a worker. */
+  readonly running: number
+  /** The number of dead letters. */
+  readonly failed: number
+}
+
 /** The entries of each view. In `blockers`, the `id` of a job is still its node's name. */
 export interface IndexEntries {
   readonly items: string
   readonly failed: string
   readonly groups: GroupEntry
   readonly blockers: JobBlocker | null
+  readonly waiting: ReadyJob
+  readonly oldest: ReadyJob
+  readonly counts: JobCounts
 }
 
 /** A page can be shorter than its `limit` although it is not the last. */
 export interface IndexPage<T = IndexEntries[keyof IndexEntries]> {
   readonly entries: readonly T[]
   readonly hasMore: boolean
+  /** Set for `waiting` and `oldest` if the queue has no index yet. The caller must then read the jobs. */
+  readonly isMissing?: true
 }
 
 /** The limits of one page: its number of entries, and the length of their JSON. */
 const entriesMax = 1000
 const pageLengthMax = 0x2_0000
+
+/** Serializes a page, and cuts it off where it becomes too long for a reply. */
+export function encodePage({ entries, hasMore, isMissing }: IndexPage): string {
+  let [json, count] = ['', 0]
+  for (; count < entries.length && json.length <= pageLengthMax; count += 1)
+    json += `${count === 0 ? '' : ','}${JSON.stringify(entries[count])}`
+  return `{"entries":[${json}],"hasMore":${hasMore || count < entries.length}${isMissing ? ',"isMissing":true' : ''}}`
+}
+
+/** Answers the view `counts`, which needs only the tree. */
+export function countJobsIn(
+  tree: DataTree,
+  root: string,
+  mayRead: (node: Znode) => boolean,
+): { readonly page: IndexPage | undefined; readonly visited: number } {
+  const folders = ['items', 'failed', 'inbox'].map((name) => tree.find(`${root}/${name}`))
+  if (folders.some((node) => node !== undefined && !mayRead(node))) return { page: undefined, visited: 0 }
+  const [items, failed, inbox] = folders
+  let running = 0
+  for (const [, own] of inbox?.parentsBelow() ?? []) if (mayRead(own)) running += own.numChildren
+  const counts = {
+    waiting: Math.max(0, (items?.numChildren ?? 0) - running),
+    running,
+    failed: failed?.numChildren ?? 0,
+  }
+  return { page: { entries: [counts], hasMore: false }, visited: inbox?.numChildren ?? 0 }
+}
+
+/** The folders that a session must be allowed to list. */
+const foldersOf: Readonly<Partial<Record<IndexRead['view'], readonly string[]>>> = {
+  items: ['items'],
+  failed: ['failed'],
+  groups: ['items', 'failed'],
+  waiting: ['items'],
+  oldest: ['items'],
+}
 
 export class IndexReader {
   readonly #tree: DataTree
@@ -89,31 +148,59 @@ export class IndexReader {
 
   /** Returns undefined if the session may not list the queue. */
   read(read: IndexRead): IndexPage | undefined {
-    const folders = read.view === 'groups' ? ['items', 'failed'] : read.view === 'blockers' ? [] : [read.view]
-    const nodes = folders.map((folder) => this.#tree.find(`${read.path}/${folder}`))
+    const nodes = (foldersOf[read.view] ?? []).map((folder) => this.#tree.find(`${read.path}/${folder}`))
     if (nodes.some((node) => node !== undefined && !this.#mayRead(node))) return undefined
     const entries: IndexEntries[keyof IndexEntries][] = []
     const limit = Math.min(read.limit ?? entriesMax, entriesMax)
-    let length = 0
     for (const entry of this.#entriesOf(read, limit + 1)) {
-      if (entries.length === limit || length > pageLengthMax) return { entries, hasMore: true }
+      if (entries.length === limit) return { entries, hasMore: true }
       entries.push(entry)
-      length += JSON.stringify(entry).length
     }
     return { entries, hasMore: false }
   }
 
-  *#entriesOf({ view, names, after }: IndexRead, count: number): Generator<IndexEntries[keyof IndexEntries]> {
+  *#entriesOf(read: IndexRead, count: number): Generator<IndexEntries[keyof IndexEntries]> {
+    const { view, names, after } = read
     const { groups, waiting } = this.#index
     const [group] = names
     if (view === 'blockers') for (const name of names) yield this.#blockerOf(name) ?? null
-    else if (view !== 'groups') {
+    else if (view === 'waiting' || view === 'oldest') yield* this.#byReadyTime(read)
+    else if (view === 'items' || view === 'failed') {
       const nodes = groups.nodesOf(group ?? '', view) ?? []
       for (const name of this.#sorted(nodes, after, count)) if (this.#find(view, name) !== undefined) yield name
     } else {
       const all = group === undefined ? new Set([...groups.names(), ...waiting.throttle.groups]) : [group]
       for (const name of this.#sorted(all, after, count)) if (this.#isVisible(name)) yield this.#describe(name)
     }
+  }
+
+  /** Merges the ordered jobs with those whose name has an assignment, of which the workers' capacity allows only few. */
+  *#byReadyTime({ view, names: [group], after: name, afterTime: readyAt = 0 }: IndexRead): Generator<ReadyJob> {
+    const { byReadyTime, assignments, root, waiting } = this.#index
+    const after = name === undefined ? undefined : { name, readyAt }
+    const isSought = (other: string): boolean => {
+      this.visited += 1
+      return view === 'oldest' ? !waiting.throttle.isPaused(other) : group === undefined || other === group
+    }
+    const assigned = new Heap(isReadyBefore)
+    for (const [name, owners] of assignments) {
+      const item = this.#find('items', name)
+      // A job waits although its name is assigned if the assignment is that of a cancelled job.
+      const isRunning = ({ worker }: (typeof owners)[number]): boolean =>
+        (item as Znode).czxid <= (this.#tree.find(`${root}/inbox/${worker}/${name}`)?.czxid ?? 0n)
+      if (item === undefined || (view === 'waiting' && owners.some(isRunning))) continue
+      const options = startOptionsOf(item.data)
+      const run = this.#tree.childOf(item, 'run')
+      const job = { name, readyAt: this.#index.readyAtOf(this.#tree, name, item, run, options) }
+      if (isSought(options.group) && (after === undefined || isReadyBefore(after, job))) assigned.push(job)
+    }
+    this.visited += assignments.size
+    for (const job of byReadyTime.jobs(view === 'waiting' && group !== undefined ? group : isSought, after)) {
+      while (assigned.first !== undefined && isReadyBefore(assigned.first, job)) yield assigned.pop() as ReadyJob
+      this.visited += 1
+      if (this.#find('items', job.name) !== undefined) yield job
+    }
+    while (assigned.first !== undefined) yield assigned.pop() as ReadyJob
   }
 
   /** Yields the names after `after` in order. Sorts only `count` of them at first, because most callers stop there. */
@@ -135,8 +222,9 @@ export class IndexReader {
     return node !== undefined && this.#mayRead(node) ? node : undefined
   }
 
-  #findLimit(kind: Parameters<typeof limitNameOf>[0], group: string): Znode | undefined {
-    return this.#find('limits', limitNameOf(kind, group))
+  #findLimit(kind: LimitKind, group: string): Znode | undefined {
+    const node = findLimit(this.#tree, this.#index.root, kind, group)
+    return node !== undefined && this.#mayRead(node) ? node : undefined
   }
 
   /** A group's name is part of its jobs' data, so only a session that may read one of its nodes learns it. */
@@ -166,7 +254,7 @@ export class IndexReader {
   }
 
   #heldUntil(group: string): number | undefined {
-    const hold = this.#tree.find(`${this.#index.root}/limits/${limitNameOf('hold', group)}`)
+    const hold = findLimit(this.#tree, this.#index.root, 'hold', group)
     return hold && hold.mtime + hold.ttlMs
   }
 

@@ -15,12 +15,12 @@ export function estimateSize(state: Counted): StateSize {
   const { tree, deciders } = state
   const { nodeCount, packedCount, indexedCount, extrasCount, pathBytes, dataBytes, parents } = tree
   const { keyCount } = deciders.limit
-  const { jobs, steps } = deciders.jobs.indexSize
+  const { jobs, others } = deciders.jobs.indexSize
   const objects = nodeCount - packedCount
   const indexes = (140 + pathBytes / nodeCount) * (indexedCount + extrasCount) + 200 * jobs
   const heap = Math.ceil(500 * (objects + keyCount) + indexes)
   // `memory` has a flat allowance per object instead. Raising it would reject data that fits a user's `memoryBudget`.
-  const nesting = 200 * (parents.withData + steps) + 40 * parents.firstChildren
+  const nesting = 200 * (parents.withData + others) + 40 * parents.firstChildren
   // A listing caches the names of a folder's packed nodes on the heap (core/tree/sorted-names.ts).
   const names = Math.ceil((32 + pathBytes / nodeCount) * packedCount)
   return {

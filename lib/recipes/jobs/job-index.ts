@@ -2,7 +2,8 @@
 
 import type { RecipeSession } from '../../api/recipe-context.ts'
 import { hasLevel12 } from '../../core/features.ts'
-import type { IndexEntries, IndexPage, IndexRead, JobBlocker } from '../../core/jobs/index-reads.ts'
+import type { IndexEntries, IndexPage, JobBlocker } from '../../core/jobs/index-reads.ts'
+import type { ReadyJob } from '../../core/jobs/ready-order.ts'
 import { idOfJob, type JobsPaths } from './jobs-tree.ts'
 
 type Root = Pick<JobsPaths, 'root'>
@@ -17,7 +18,7 @@ interface Range {
 const blockersAtOnce = 50
 
 /** Reads `limit` entries of a view, or all that follow `after`. */
-export async function readIndex<View extends Exclude<IndexRead['view'], 'blockers'>>(
+export async function readIndex<View extends 'items' | 'failed' | 'groups'>(
   session: RecipeSession,
   { root: path }: Root,
   view: View,
@@ -33,6 +34,27 @@ export async function readIndex<View extends Exclude<IndexRead['view'], 'blocker
     const last: IndexEntries['items' | 'groups'] | undefined = entries.at(-1)
     if (!hasMore || all.length === limit) return all
     after = typeof last === 'string' ? last : last?.name
+  }
+}
+
+/** Reads the first `limit` jobs of a view by ready time. Returns undefined if the queue has no index. */
+export async function readEarliest(
+  session: RecipeSession,
+  { root: path }: Root,
+  view: 'waiting' | 'oldest',
+  limit: number,
+  group?: string,
+): Promise<readonly ReadyJob[] | undefined> {
+  if (!hasLevel12(session.level)) return undefined
+  const names = group === undefined ? [] : [group]
+  const all: ReadyJob[] = []
+  for (;;) {
+    const { name: after, readyAt: afterTime } = all.at(-1) ?? {}
+    const page = await session.getJobIndex({ path, view, names, after, afterTime, limit: limit - all.length })
+    const { entries, hasMore, isMissing } = page as IndexPage<ReadyJob>
+    if (isMissing) return undefined
+    for (const entry of entries) all.push(entry)
+    if (!hasMore || all.length === limit) return all
   }
 }
 

@@ -34,16 +34,19 @@ export const orderedBacklogMax: { readonly count: number; readonly bytes: number
 
 export const queueLimitsName = 'queue'
 
-type Kind = 'limits' | 'pause' | 'hold'
+export type LimitKind = 'limits' | 'pause' | 'hold'
 
-export const limitNameOf = (kind: Kind, group: string): string => `${kind}-${encodeURIComponent(group.toWellFormed())}`
+export const limitNameOf = (kind: LimitKind, group: string): string =>
+  `${kind}-${encodeURIComponent(group.toWellFormed())}`
 
 /** Returns undefined for a node of another program. */
-export function parseLimitName(name: string): { readonly kind: Kind; readonly group: string } | undefined {
+export function parseLimitName(name: string): { readonly kind: LimitKind; readonly group: string } | undefined {
   const [, kind, encoded = ''] = /^(limits|pause|hold)-(.+)$/.exec(name) ?? []
   try {
     const group = decodeURIComponent(encoded)
-    return kind !== undefined && limitNameOf(kind as Kind, group) === name ? { kind: kind as Kind, group } : undefined
+    return kind !== undefined && limitNameOf(kind as LimitKind, group) === name
+      ? { kind: kind as LimitKind, group }
+      : undefined
   } catch {
     return undefined
   }

@@ -124,6 +124,9 @@ export const isStepName = (name: unknown): name is string =>
 export const historyNameOf = (job: string, key: unknown): string | undefined =>
   typeof key === 'string' && /^[\da-f]{32}$/.test(key) ? `${job}@${key}` : undefined
 
+/** The inverse of `historyNameOf`: removes the `@` and the key. */
+export const jobOfHistory = (history: string): string => history.slice(0, -33)
+
 /**
  * Reads the unique key that links a job or dead letter to its step history. Returns an empty string if the stored
  * record has no key or the key is not a string.

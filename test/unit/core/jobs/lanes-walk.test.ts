@@ -7,7 +7,6 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
-import { IndexReader } from '../../../../lib/core/jobs/index-reads.ts'
 import type { JobRate } from '../../../../lib/core/jobs/records/limit-records.ts'
 import { actions } from '../../../../lib/core/key-value/protocol.ts'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
@@ -220,15 +219,10 @@ class Walk {
   #checkIndex(): void {
     const [items, failed] = [this.#nodesIn('items'), this.#nodesIn('failed')]
     const [own, ...others] = [this.#state, ...this.#others].map(({ tree, deciders, clockMs }) => {
-      const reader = new IndexReader(
-        tree,
-        deciders.jobs.indexFor(tree, { path: root, view: 'groups' }, clockMs),
-        clockMs,
-        () => true,
-      )
-      const read = (view: 'items' | 'failed' | 'groups', ...names: string[]) =>
-        reader.read({ type: 'getJobIndex', path: root, view, names })?.entries
-      return { nodes: groups.map((group) => [read('items', group), read('failed', group)]), groups: read('groups') }
+      const read = (view: 'items' | 'failed' | 'groups' | 'oldest', ...names: string[]) =>
+        deciders.jobs.read(tree, clockMs, { type: 'getJobIndex', path: root, view, names }, () => true).page?.entries
+      const nodes = groups.map((group) => [read('items', group), read('failed', group)])
+      return { nodes, groups: read('groups'), oldest: read('oldest') }
     })
     const namesIn = (nodes: typeof items, group: string): string[] =>
       nodes

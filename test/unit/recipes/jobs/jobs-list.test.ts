@@ -130,7 +130,7 @@ describe('jobs.list() @slow', () => {
       }
     }
     const [small, large] = [await countWork(200), await countWork(backlog)]
-    assert.deepEqual({ ...small, scanned: 0 }, { nodes: 59, names: 29, scanned: 0 })
+    assert.deepEqual({ ...small, scanned: 0 }, { nodes: 34, names: 29, scanned: 0 })
     assert.deepEqual({ ...large, scanned: large.scanned <= 10 }, { ...small, scanned: true })
   })
 
