@@ -80,14 +80,6 @@ export const accepted: readonly Accepted[] = [
     after: true,
   },
   {
-    scenario: /^calls \|/,
-    key: 'Workers.partition',
-    before: 'COORD_NO_QUORUM',
-    after: 'ok: undefined',
-    scenariosMax: 20,
-    reason: 'partition() takes a lock, and so waits for the end of an outage.',
-  },
-  {
     scenario: /^deploys \| a broken worker of partitions \|/,
     key: 'running partitions',
     before: [9, 11],

@@ -273,7 +273,7 @@ add('SynchronousQueue', (client) => client.synchronousQueue('/a'), {
   take: (queue, options) => queue.take(options),
 })
 add('Workers', (client) => client.workers('/a'), {
-  partition: (workers, options) => workers.partition({ b: 1 }, options),
+  partition: (workers) => workers.partition({ b: 1 }),
   status: (workers) => workers.status(),
   submit: (workers) => workers.submit(1),
   work: (workers, options) => workers.work(nothing, options),

@@ -23,8 +23,7 @@ const waiting = `
   Coord.ready DoubleBarrier.enter DoubleBarrier.leave Group.join Group.watch GroupMembership.update Job.result JobRun.child
   JobRun.sleep JobRun.step JobRun.waitFor Jobs.work Names.watch Queue.take QueueItem.done RateLimit.take
   Registration.drain Registration.resume Registration.update Semaphore.acquire ServiceView.pick Services.register
-  Services.watch SubmittedTask.finished SynchronousQueue.take Topic.subscribe Watch.next Workers.partition
-  Workers.work
+  Services.watch SubmittedTask.finished SynchronousQueue.take Topic.subscribe Watch.next Workers.work
 `
   .trim()
   .split(/\s+/)

@@ -49,7 +49,7 @@ describe('the declaration of partitions', () => {
     assert.equal(await ensemble.until(keysOf(shards)), 'c')
   })
 
-  test("applies a client's calls in their order after an outage @slow", async (ensemble) => {
+  test("applies a client's calls in their order after a short outage @slow", async (ensemble) => {
     const [a, b, coord] = ensemble.coords
     ensemble.partition([coord], [a, b])
     await ensemble.advance(500)
@@ -58,10 +58,49 @@ describe('the declaration of partitions', () => {
       calls.push(coord.workers('/shards').partition({ [key]: 1 }))
       await ensemble.advance(700)
     }
-    await ensemble.advance(30_000)
     ensemble.heal()
     await ensemble.until(Promise.all(calls), 100_000)
     assert.equal(await ensemble.until(keysOf(coord.workers('/shards'))), 'h')
+  })
+
+  test('rejects all calls in a long outage, and applies none of them later @slow', async (ensemble) => {
+    const [a, b, coord] = ensemble.coords
+    const shards = coord.workers('/shards')
+    await ensemble.until(shards.partition({ old: 1 }))
+    ensemble.partition([coord], [a, b])
+    const calls = ['a', 'b', 'c'].map((key) =>
+      assert.rejects(shards.partition({ [key]: 1 }), { code: 'COORD_NO_QUORUM', notApplied: true }),
+    )
+    await ensemble.until(Promise.all(calls), 11_000)
+    ensemble.heal()
+    await ensemble.advance(30_000)
+    assert.equal(await ensemble.until(keysOf(shards)), 'old')
+    await ensemble.until(a.workers('/shards').partition({ next: 1 }), 1000)
+  })
+
+  test("waits for another client's call beyond the request timeout @slow", async (ensemble) => {
+    const turn = await ensemble.until(ensemble.coords[1].lock('/shards/masters/declaring'))
+    const shards = ensemble.coords[0].workers('/shards')
+    const declared = shards.partition({ a: 1 })
+    await ensemble.advance(25_000)
+    assert.equal(await ensemble.until(keysOf(shards)), '')
+    await ensemble.until(Promise.all([turn.release(), declared]))
+    assert.equal(await ensemble.until(keysOf(shards)), 'a')
+  })
+
+  test('never cancels a submitted task', async (ensemble) => {
+    const shards = ensemble.coords[0].workers('/shards')
+    const error = { code: 'COORD_BAD_ARGUMENTS', notApplied: true }
+    const task = await ensemble.until(shards.submit(1, { id: 'import' }))
+    for (const values of [{ a: 1 }, {}]) await ensemble.until(assert.rejects(shards.partition(values), error))
+    assert.equal(await ensemble.until(keysOf(shards)), 'import')
+    await ensemble.until(task.cancel())
+    await ensemble.until(shards.partition({ a: 1 }))
+    await ensemble.until(assert.rejects(shards.submit(1, { id: 'import' }), error))
+    const unnamed = await ensemble.until(shards.submit(1))
+    await ensemble.until(shards.partition({}))
+    await ensemble.until(shards.submit(1, { id: 'import' }))
+    assert.equal(await ensemble.until(keysOf(shards)), [unnamed.id.slice(2), 'import'].sort().join())
   })
 
   test('leaves no writes of a rejected call to overlap with the next call @slow', async (ensemble) => {
