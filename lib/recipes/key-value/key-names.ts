@@ -9,6 +9,8 @@ export const storesPath = '/key-value'
 
 const needsEscape = /[^ -$&-.0-~]/
 const escaped = /[^ -$&-.0-~]/gu
+/** Matches a character or an escape code that `escapeCharacter` never produces for a well-formed string. */
+const irregular = /[^ -.0-~]|%(?![0189A-F][\dA-F]|2[5F]|7F)/
 /**
  * The node name for the empty key. A lone `%` cannot collide with any other encoded key, because in those names `%` is
  * always followed by an escape code.
@@ -36,6 +38,7 @@ export function keyOfName(name: string): string | undefined {
   if (!needsEscape.test(name)) return name
   if (name === emptyName) return ''
   try {
+    if (!irregular.test(name)) return decodeURIComponent(name)
     const parts = name.split(/%u([\da-f]{4})/)
     const key = parts
       .map((part, index) => (index % 2 === 0 ? decodeURIComponent(part) : String.fromCharCode(Number(`0x${part}`))))
