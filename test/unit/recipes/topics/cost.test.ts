@@ -50,4 +50,22 @@ describe('the cost of a topic', () => {
     assert.ok(checks.count < 500 && advances.count < 500, `${checks.count} checks, ${advances.count} advances`)
     assert.ok(pulls.count <= 3, `${pulls.count} pulls`)
   })
+
+  it('is few batches and few pulls for bursts to many subscribers @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const received = range(20).map((): unknown[] => [])
+    const topic = coord.topic('/news')
+    await ensemble.until(Promise.all(received.map((own) => topic.subscribe((message) => own.push(message)))))
+    await ensemble.advance(1_000)
+    using batches = counted(MessageReader.prototype, 'onEvents')
+    using pulls = counted(SessionReads.prototype, 'pullStream')
+    for (const burst of range(5)) {
+      await ensemble.until(Promise.all(range(10).map((number) => topic.publish(10 * burst + number))))
+      await ensemble.advance(10)
+    }
+    for (const own of received) assert.deepEqual(own, range(50))
+    assert.equal(pulls.count, 0)
+    assert.ok(batches.count <= 20 * 5 * 3, `${batches.count} batches`)
+  })
 })
