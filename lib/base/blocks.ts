@@ -25,6 +25,8 @@ export interface BlockLengths {
 
 /** The maximum number of empty blocks kept for reuse, to absorb bursts of allocations and releases. */
 const sparesMax = 4
+/** A larger block is never kept for reuse, so that an idle process retains little memory. */
+const reusedBytesMax = 0x14_0000
 
 export class Blocks<T extends Uint8Array = Uint8Array> {
   readonly #lengths: BlockLengths
@@ -55,8 +57,9 @@ export class Blocks<T extends Uint8Array = Uint8Array> {
     block.held -= 1
     if (block.held > 0) return
     block.used = 0
-    const isUseful = block.bytes.length >= this.#length / 2 && block.bytes.length <= this.#lengths.max
-    if (block !== this.#last && isUseful && this.#spares.length < sparesMax) this.#spares.push(block)
+    const isUseful = block.bytes.length >= this.#length / 2 && block.bytes.length <= reusedBytesMax
+    if (block === this.#last) this.#last = isUseful ? block : undefined
+    else if (isUseful && this.#spares.push(block) > sparesMax) this.#spares.shift()
   }
 
   #withRoom(length: number): Block<T> {
@@ -67,13 +70,21 @@ export class Blocks<T extends Uint8Array = Uint8Array> {
   }
 
   #spare(length: number): Block<T> | undefined {
-    const last = this.#spares.at(-1)
-    return last !== undefined && length <= last.bytes.length ? this.#spares.pop() : undefined
+    const lengthMax = Math.max(2 * length, this.#lengths.max)
+    const index = this.#spares.findLastIndex(({ bytes }) => bytes.length >= length && bytes.length <= lengthMax)
+    return index === -1 ? undefined : this.#spares.splice(index, 1)[0]
   }
 
   #another(length: number): Block<T> {
-    const bytes = this.#make(Math.max(length, this.#length))
+    const bytes = this.#make(length > this.#length ? roundedUp(length) : this.#length)
     this.#length = Math.min(2 * this.#length, this.#lengths.max)
     return { bytes, used: 0, held: 0 }
   }
+}
+
+/** Adds up to an eighth to the length of an oversized block, so that it also fits later items of a similar size. */
+function roundedUp(length: number): number {
+  if (length > reusedBytesMax) return length
+  const step = 2 ** Math.max(0, 28 - Math.clz32(length))
+  return Math.ceil(length / step) * step
 }

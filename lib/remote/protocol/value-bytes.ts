@@ -7,6 +7,7 @@
  * prototype pollution. Input that is not exactly one value throws a `CoordError` with the code `COORD_PROTOCOL`.
  */
 import { isBytes } from '../../base/byte-classes.ts'
+import { copyOf } from '../../base/bytes.ts'
 import { malformed } from '../../base/errors.ts'
 import { type EncodedName, emptyLayout, type Layout, layoutAfter } from './layouts.ts'
 import { asciiAt } from './short-strings.ts'
@@ -34,6 +35,8 @@ const bufferBytesMax = 0x1_0000
  * buffer, which saves a copy.
  */
 const smallBytesMax = 0x4000
+/** A decoded byte string is a view of the message if the buffer that it keeps alive is at most this many times larger. */
+const retainedFactorMax = 8
 
 /** The encoder's scratch buffer. When it is full, its contents are moved to `parts`. */
 let buffer = new Uint8Array(firstBytes)
@@ -45,20 +48,23 @@ let parts: Uint8Array[] = []
  * Encodes a plain value as CBOR. Throws a `TypeError` for unsupported values such as functions, dates and cyclic
  * structures.
  */
-export function valueToBytes(value: unknown): Uint8Array<ArrayBuffer> {
+export const valueToBytes = (value: unknown): Uint8Array => encodeWith(value, newBytes)
+
+/** Like `valueToBytes`, but `allocate` provides the memory for the result. */
+export function encodeWith(value: unknown, allocate: Allocate): Uint8Array {
   used = 0
   parts = []
   write(value, 0)
-  return parts.length === 0 ? buffer.slice(0, used) : joined()
+  parts.push(buffer.subarray(0, used))
+  return concatenate(parts.splice(0), allocate)
 }
 
-function joined(): Uint8Array<ArrayBuffer> {
-  endPart()
-  return concatenate(parts.splice(0))
-}
+type Allocate = (length: number) => Uint8Array
 
-export function concatenate(chunks: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
+const newBytes: Allocate = (length) => new Uint8Array(length)
+
+export function concatenate(chunks: readonly Uint8Array[], allocate: Allocate = newBytes): Uint8Array {
+  const whole = allocate(chunks.reduce((sum, { length }) => sum + length, 0))
   let at = 0
   for (const chunk of chunks) {
     whole.set(chunk, at)
@@ -72,6 +78,7 @@ function endPart(): void {
   used = 0
 }
 
+/** The caller must not modify `bytes` afterwards, because a large byte string in the result may be a view of them. */
 export function valueFromBytes(bytes: Uint8Array): unknown {
   const reader = new ValueReader(bytes)
   const value = reader.read(0)
@@ -289,7 +296,7 @@ export class ValueReader {
       case major.negative:
         return info === 27 ? -1n - this.#long() : -1 - this.count(info)
       case major.bytes:
-        return this.#copy(this.count(info))
+        return this.#bytes(this.count(info))
       case major.text:
         return this.#text(this.count(info))
       case major.array:
@@ -384,18 +391,16 @@ export class ValueReader {
     return tag === tags.positive ? magnitude : -1n - magnitude
   }
 
-  /** Reads a byte string into a new array. A view would keep the whole message in memory. */
-  #copy(length: number): Uint8Array {
+  /** Like the result of a local read, a byte string may share its buffer with other bytes (base/bytes.ts). */
+  #bytes(length: number): Uint8Array {
     const at = this.take(length)
-    if (length > shortText) return this.copyOf(this.bytes.subarray(at, at + length))
+    if (length > shortText) {
+      const part = new Uint8Array(this.view.buffer, this.view.byteOffset + at, length)
+      return length > smallBytesMax && part.buffer.byteLength <= length * retainedFactorMax ? part : copyOf(part)
+    }
     const copy = new Uint8Array(length)
     for (let index = 0; index < length; index += 1) copy[index] = this.bytes[at + index] as number
     return copy
-  }
-
-  /** Copies a byte string into its own buffer, because the application may keep the result indefinitely. */
-  protected copyOf(bytes: Uint8Array): Uint8Array {
-    return new Uint8Array(bytes)
   }
 
   #text(length: number): string {

@@ -63,4 +63,27 @@ describe('the block allocator', () => {
     }
     assert.ok(made < 20, `${made} blocks`)
   })
+
+  it('reuses the blocks of oversized items of varying sizes', () => {
+    let made = 0
+    const blocks = new Blocks<Uint8Array>({ min: 1 << 8, max: 1 << 8 }, (length) => {
+      made += 1
+      return new Uint8Array(length)
+    })
+    const held: Block[] = []
+    for (let count = 0; count < 2_000; count += 1) {
+      const length = 2000 + ((count * 7919) % 1000)
+      const block = blocks.hold(length)
+      block.used += length
+      if (held.push(block) > 10) blocks.release(held.shift() as Block)
+    }
+    assert.ok(made < 100, `${made} blocks`)
+  })
+
+  it('keeps no huge block after its release', () => {
+    const blocks = new Blocks<Uint8Array>({ min: 64, max: 64 }, (length) => new Uint8Array(length))
+    const huge = blocks.hold(2 ** 21)
+    blocks.release(huge)
+    assert.notEqual(blocks.hold(2 ** 21), huge)
+  })
 })

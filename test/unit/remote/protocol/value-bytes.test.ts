@@ -29,6 +29,12 @@ describe('the CBOR value codec', () => {
     assert.deepEqual(decoded, new Uint8Array(3))
   })
 
+  it('decodes large bytes without a copy, unless they would keep a much larger message alive', () => {
+    const encoded = valueToBytes([new Uint8Array(200_000), new Uint8Array(20_000)])
+    const shares = (valueFromBytes(encoded) as Uint8Array[]).map(({ buffer }) => buffer === encoded.buffer)
+    assert.deepEqual(shares, [true, false])
+  })
+
   it('rejects values that are not plain data', () => {
     const circle: unknown[] = []
     circle.push(circle)
