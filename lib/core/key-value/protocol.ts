@@ -51,3 +51,6 @@ export const commandsMax = 500
  * until the client has received it, and a session's retained responses must fit into one snapshot record.
  */
 export const returnedBytesMax = 0x4000
+
+/** The most adds in one `counter` operation. It affects results, so it must be the same on every member. */
+export const addsPerRequestMax = 1000

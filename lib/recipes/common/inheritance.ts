@@ -5,6 +5,9 @@ import { hasLevel12 } from '../../core/features.ts'
 
 const isCurrent = (session: RecipeSession): boolean => typeof session.getAclWithOrigin === 'function'
 
+/** Whether the session can send the requests of feature level 12. */
+export const usesLevel12 = (session: RecipeSession): boolean => isCurrent(session) && hasLevel12(session.level)
+
 /** Whether a node that the session creates with `inheritingAcl` inherits. */
 export const canInherit = (session: RecipeSession): boolean =>
   isCurrent(session) && (hasLevel12(session.level) || !canDecide(session))

@@ -12,7 +12,7 @@ import { hasEnded, isAlive, sessionEndedError } from './lifetime.ts'
  */
 export function runQueued<T>(
   context: RecipeContext,
-  limiter: Limiter,
+  limiter: Pick<Limiter, 'run'>,
   call: () => Promise<T>,
   signal: AbortSignal | undefined,
 ): Promise<T> {

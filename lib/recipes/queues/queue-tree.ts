@@ -1,6 +1,9 @@
 /** The node layout of a queue, and the formats of item names and ids. */
+import { dueName, duePrefixOf, isItem } from '../../core/queues/protocol.ts'
 import type { Stat } from '../common/nodes.ts'
 import { below, childPaths } from '../common/paths.ts'
+
+export { isItem }
 
 export type QueuePaths = Readonly<Record<'items' | 'taken' | 'line' | 'delayed', string>>
 
@@ -27,12 +30,6 @@ export function itemPrefix(rank: string, delayedId?: string): string {
 }
 
 const delayedName = /^(\d{15})~(i|\d{9})~[\da-f]{32}$/
-// At the end of its counter, ZooKeeper gives negative numbers to concurrent items.
-const dueName = /^(?:d|\d{9}-)-(\d{15}~(?:i|\d{9})~[\da-f]{32})--?\d{10,}$/
-const putName = /^(?:i|\d{9})--?\d{10,}$/
-
-/** Whether a child of `items` or `taken` is a queue item. Any other child belongs to the application. */
-export const isItem = (name: string): boolean => putName.test(name) || dueName.test(name)
 
 /**
  * A delayed item: its id, its due time in milliseconds since the Unix epoch, and the priority prefix (`rank`) that it
@@ -49,7 +46,7 @@ export interface Delayed {
  * the item becomes due. `unique` is a string of 32 hexadecimal digits.
  */
 export function delayedIdOf(dueAt: number, rank: string, unique: string): string {
-  return `${String(dueAt).padStart(15, '0')}~${rank}~${unique}`
+  return `${duePrefixOf(dueAt)}~${rank}~${unique}`
 }
 
 export const isDelayed = (name: string): boolean => delayedName.test(name)

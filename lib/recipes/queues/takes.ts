@@ -4,43 +4,54 @@
  * Invariant: each claim that the ensemble applies is either delivered to exactly one caller, or undone.
  *
  *     state       entered in      meaning                                             next
- *     sent        #sendClaim      the claim's transaction is in flight                claimed, abandoned
- *     claimed     #sendClaim      the claim exists, and the item is being read        loaded, abandoned
+ *     sent        #untilClaimed   the claim's transaction is in flight                claimed, abandoned
+ *     claimed     #untilClaimed   the claim exists, and the item is being read        loaded, abandoned
  *     loaded      #load           the item waits for the session's earlier takes      delivered, abandoned
  *     delivered   #deliver        the caller holds the item
  *     abandoned   abandonTake     the caller has stopped waiting, or a call failed    adopted, undone
  *     adopted     adoptTake       a later `take` waits for the item instead           delivered, abandoned
  *     undone      abandonTake     the claim is withdrawn
  *
+ * From feature level 12, the state machine chooses the item (core/queues/claims.ts). Below that level, on ZooKeeper, and
+ * if the state machine declines, the consumer lists the items and races the others for the first.
+ *
  * If a claim loses its race, or its node is deleted before the delivery, the caller starts again.
  */
-import { consumerContextOf, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
+import {
+  consumerContextOf,
+  type DecisionRequest,
+  type RecipeContext,
+  type RecipeSession,
+} from '../../api/recipe-context.ts'
 import { decodeValue } from '../../api/values/values.ts'
 import { Limiter } from '../../api/waiting/limiter.ts'
 import { ownBytes } from '../../base/bytes.ts'
-import { hasCode } from '../../base/errors.ts'
+import { hasCode, ignoring } from '../../base/errors.ts'
+import { isClaimable } from '../../core/queues/protocol.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 import { sawCreate, watchEarly } from '../common/early-reads.ts'
 import { isOutage } from '../common/failures.ts'
-import { fromJson, toJson } from '../common/json.ts'
+import { usesLevel12 } from '../common/inheritance.ts'
+import { toJson } from '../common/json.ts'
 import { isClosed } from '../common/lifetime.ts'
 import { findNow, type NodeContent } from '../common/nodes.ts'
-import { listChildren } from '../common/parents.ts'
-import { below, parentOf } from '../common/paths.ts'
+import { childCount, listChildren } from '../common/parents.ts'
+import { below, nameOf, parentOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
-import { retryAcrossSessions, retryThroughOutages } from '../common/retries.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import { Shared } from '../common/shared.ts'
 import { afterCleanups } from '../locks/cleanups.ts'
 import { claimOnce, takeOrWait } from '../locks/take-or-wait.ts'
 import { waitForItem } from '../locks/wait-diagnostics.ts'
 import { invite } from '../locks/wait-queue.ts'
-import { flushWrites, type WaiterNode } from '../locks/waiter-nodes.ts'
+import type { WaiterNode } from '../locks/waiter-nodes.ts'
 import { abandonTake, adoptTake, type PendingTake } from './abandoned-takes.ts'
 import { moveDue } from './delayed-items.ts'
-import { listFree, withFront } from './queue-front.ts'
+import { listFree, type QueueFront, withFront } from './queue-front.ts'
 import { type ItemClaim, QueueItem, withdrawClaim } from './queue-item.ts'
 import { attemptsOf, claimOn, countFailures, itemIdOf, type QueuePaths } from './queue-tree.ts'
+import { type UnknownClaim, withdrawIfApplied } from './unknown-claims.ts'
 
 /** A larger item is read only after its claim, so that a consumer that loses the race does not download it. */
 const earlyReadBytesMax = 4096
@@ -106,7 +117,10 @@ export class Takes<V> {
       return await takeOrWait(this.#taker, this.#paths.line, signal, {
         freesSpace: true,
         takeAtOnce: (session, countWaiting) => this.#claimFree(session, countWaiting, signal),
-        takeInvited: (waiter, { item }) => this.#sendClaim(waiter.session, item as string, waiter, signal),
+        takeInvited: async (waiter, { item, passed }) => {
+          const next = await this.#claimAsWaiter(waiter, passed, signal)
+          return next === 'declined' ? this.#sendClaim(waiter.session, item as string, waiter, signal) : next
+        },
         takeFirst: async (waiter, watch) => {
           timer?.cancel()
           const { nextMs } = await moveDue(this.#context, waiter.session, this.#paths, watch, signal)
@@ -126,17 +140,89 @@ export class Takes<V> {
     countWaiting: (() => Promise<number>) | undefined,
     signal: AbortSignal | undefined,
   ): Promise<NewClaim | undefined> {
-    return withFront(session, this.#paths.items, async (front) => {
-      const [spare] = await Promise.all([countWaiting?.(), front.moveDue(this.#context, session, this.#paths, signal)])
-      const list = () => listFree(session, this.#paths, { limit: this.#pageSize })
-      let attempts = 0
-      const claim = (name: string) =>
-        this.#sendClaim(session, name, undefined, signal, ++attempts > 1) as Promise<NewClaim | undefined>
-      // An interrupted call may still be returning the first item.
-      return afterCleanups(this.#context, session, this.#paths.items, signal, () =>
-        front.take(list, claim, signal, spare, this.#hasPriorities),
-      )
+    const { items, taken } = this.#paths
+    // An interrupted call may still be returning the first item.
+    const afterReturns = <T>(claim: () => Promise<T>): Promise<T> =>
+      afterCleanups(this.#context, session, items, signal, claim)
+    return withFront(session, items, async (front) => {
+      const claimNext = (hasMovedDue: boolean): Promise<NewClaim | 'declined' | undefined> =>
+        afterReturns(() => {
+          const after = this.#hasPriorities ? undefined : front.after
+          return this.#claimNext(session, { hasMovedDue, reserved: countWaiting ? undefined : 0, after }, signal, front)
+        })
+      // An abort right after the call must still prevent the write.
+      if (front.isLong) await Promise.resolve()
+      let next = front.isLong ? await claimNext(false) : 'declined'
+      if (next === 'declined') {
+        const count = (path: string): Promise<number> | number =>
+          usesLevel12(session) ? childCount(session, path, signal) : 0
+        const moving = front.moveDue(this.#context, session, this.#paths, signal)
+        const [spare = 0, held, before, moved] = await Promise.all([
+          countWaiting?.(),
+          count(taken),
+          count(items),
+          moving,
+        ])
+        const all = before + moved
+        if (usesLevel12(session) && isClaimable(all, held)) {
+          if (all - held > spare) next = await claimNext(true)
+          else if (spare > 0) return undefined
+        }
+        if (next === 'declined') return afterReturns(() => this.#claimListed(session, front, spare, signal))
+      }
+      // The state machine counts every child of `taken` as a claim, so only a listing shows that no item is free.
+      return next ?? (countWaiting ? undefined : afterReturns(() => this.#claimListed(session, front, 0, signal)))
     })
+  }
+
+  #claimListed(
+    session: RecipeSession,
+    front: QueueFront,
+    spare: number,
+    signal: AbortSignal | undefined,
+  ): Promise<NewClaim | undefined> {
+    const list = () => listFree(session, this.#paths, { limit: this.#pageSize })
+    let attempts = 0
+    const claim = (name: string) =>
+      this.#sendClaim(session, name, undefined, signal, ++attempts > 1) as Promise<NewClaim | undefined>
+    return front.take(list, claim, signal, spare, this.#hasPriorities)
+  }
+
+  #claimAsWaiter(
+    { session, path }: WaiterNode,
+    reserved: number,
+    signal: AbortSignal | undefined,
+  ): Promise<NewClaim | 'declined' | undefined> {
+    return withFront(session, this.#paths.items, (front) =>
+      this.#claimNext(session, { hasMovedDue: true, reserved, waiter: nameOf(path) }, signal, front),
+    )
+  }
+
+  /** Lets the state machine choose and claim an item. Resolves with undefined if it has none for this consumer. */
+  async #claimNext(
+    session: RecipeSession,
+    request: Omit<DecisionRequest<'claim'>, 'of' | 'nonce'>,
+    signal: AbortSignal | undefined,
+    front: QueueFront,
+  ): Promise<NewClaim | 'declined' | undefined> {
+    if (session.state !== 'connected' || !usesLevel12(session)) return 'declined'
+    throwIfAborted(signal)
+    const { items } = this.#paths
+    const nonce = this.#context.uniqueName()
+    const claimed = session
+      .decide(parentOf(items), { of: 'claim', nonce: toJson(nonce), ...request }, session.acl)
+      // The operation is not available below `/zookeeper`. The other path reports errors as on ZooKeeper.
+      .catch(ignoring('COORD_BAD_ARGUMENTS', 'COORD_UNIMPLEMENTED', 'COORD_NO_AUTH', 'COORD_INVALID_ACL'))
+      .then((answer) => {
+        const { isDeclined = true, hasMore = false, name, token } = answer ?? {}
+        front.isLong = hasMore
+        if (name === undefined || token === undefined) return isDeclined ? 'declined' : undefined
+        front.noteClaimed(name)
+        const path = claimOn(this.#paths, name)
+        const content = session.getData(below(items, name)).catch(() => undefined)
+        return { name, session, path, token, content, earlyWatch: watchEarly(session, path) }
+      })
+    return await this.#untilClaimed(session, claimed, { nonce }, signal)
   }
 
   /**
@@ -151,6 +237,8 @@ export class Takes<V> {
     const { session } = waiter
     const { names } = await listFree(session, this.#paths, { watch, limit: this.#pageSize, signal })
     invite(waiter, { count: names.length - 1, items: names.slice(1) })
+    const next = names.length > 0 ? await this.#claimAsWaiter(waiter, 0, signal) : undefined
+    if (typeof next === 'object') return next
     for (const name of names) {
       const claim = await this.#sendClaim(session, name, waiter, signal)
       if (claim !== undefined) return claim
@@ -195,27 +283,24 @@ export class Takes<V> {
     const claimed = written.then((token) =>
       typeof token === 'bigint' ? { name, session, path, token, content, earlyWatch } : token,
     )
+    return await this.#untilClaimed(session, claimed, { nonce, name }, signal)
+  }
+
+  /** Waits for the outcome of a claim that has been sent, and abandons the claim if the wait fails. */
+  async #untilClaimed<T extends NewClaim | string | undefined>(
+    session: RecipeSession,
+    claimed: Promise<T>,
+    sent: UnknownClaim,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
     try {
       return await untilAborted(claimed, signal)
     } catch (error) {
       // The transaction may be applied despite the error, and the item would then stay held until the session ends.
       const item = claimed.then((claim) => (typeof claim === 'object' ? this.#loadInOrder(claim) : undefined))
-      this.#abandon({ session, item, undo: () => this.#undoUnknownClaim(session, name, path, nonce) })
+      this.#abandon({ session, item, undo: () => withdrawIfApplied(this.#context, session, this.#paths, sent) })
       throw error
     }
-  }
-
-  /**
-   * Releases an item if the transaction that tried to take it was applied despite an error. `nonce` identifies that
-   * transaction.
-   */
-  async #undoUnknownClaim(session: RecipeSession, name: string, path: string, nonce: string): Promise<void> {
-    await retryThroughOutages(this.#context, session, async () => {
-      await flushWrites(session)
-      const { data, stat } = await session.getData(path)
-      if (fromJson(data) === nonce)
-        await withdrawClaim(this.#context, this.#paths, { name, session, path, token: stat.czxid })
-    })
   }
 
   #pendingTakeOf(claim: NewClaim): PendingTake<V> {

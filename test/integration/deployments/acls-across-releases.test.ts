@@ -142,6 +142,9 @@ describe('protected recipes across releases', () => {
     await current.addAuth('digest', 'payroll:a password')
     await current.create('/payroll', undefined, { acl: CREATOR_ALL_ACL })
     await work(current)
+    // The snapshot has the session's last result, which is now that of a claim.
+    await current.queue('/payroll/held').put(1)
+    await using _item = await current.queue('/payroll/held').take()
     await current.exportSnapshot(folder.at('backup'))
     await using restored = await old.joinEnsemble({ ...settings, restoreFrom: folder.at('backup') })
     await restored.addAuth('digest', 'payroll:a password')

@@ -33,8 +33,8 @@ const costs: Readonly<Record<string, readonly [commits: number, roundTrips: numb
   'rateLimit.tryTake': [1, 1, (c) => c.rateLimit('limit', { limit: 100, perMs: 1000 }).tryTake('key')],
   'topic.publish on a new path': [1, 1, (c, id) => c.topic(`/rooms/${id}`).publish(1)],
   'queue.put': [1, 1, (c) => c.queue('/queue').put(1)],
-  'queue.take': [1, 3, (c) => c.queue('/queue').take()],
-  'priorityQueue.take': [1, 4, (c) => c.priorityQueue('/urgent').take()],
+  'queue.take': [1, 2, (c) => c.queue('/queue').take()],
+  'priorityQueue.take': [1, 2, (c) => c.priorityQueue('/urgent').take()],
   'jobs.submit': [1, 1, (c) => c.jobs('idle').submit(1)],
 }
 

@@ -25,6 +25,8 @@ import { bare } from '../../support/bare.ts'
 import { decodeRecords } from '../../support/records.ts'
 import {
   batches,
+  batchOfAdds,
+  claimRecords,
   decisionRecords,
   handshakes,
   jobRecords,
@@ -83,6 +85,8 @@ add('stored decisions', decisionRecords, store.encodeRecords, decodeRecords)
 add('stored job records', jobRecords, store.encodeRecords, decodeRecords)
 add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecords)
 add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
+add('stored claim answer', claimRecords, store.encodeRecords, decodeRecords)
+add('stored batch of adds', batchOfAdds, encodeBatch, decodeBatch)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)
 
 const lists = {

@@ -86,14 +86,34 @@ for (const usesCompareAndSet of [false, true])
       assert.equal(await add('/n'), 2)
     })
 
-    test('leaves at most one add unknown in an outage', async ({ fleet, remote }) => {
-      const adds = Array.from({ length: 50 }, () => remote.client.counter('/n').add())
+    test('reports every add that an outage may have applied', async ({ fleet, remote, coord }) => {
+      const counter = remote.client.counter('/n')
+      const adds = Array.from({ length: 50 }, (_, at) => fleet.sleep(4 * at).then(() => counter.add()))
       const settled = Promise.allSettled(adds)
       await fleet.advance(160)
       fleet.isolate(remote)
       const failures = (await fleet.until(settled)).filter((result) => result.status === 'rejected')
-      assert.ok(failures.length > 40)
-      assert.ok(failures.filter(({ reason }) => !reason.notApplied).length <= 1)
+      const unknown = failures.filter(({ reason }) => !reason.notApplied).length
+      const unconfirmed = (await fleet.until(coord.counter('/n').get())) - (adds.length - failures.length)
+      assert.ok(failures.length > 10)
+      assert.ok(unconfirmed >= 0 && unconfirmed <= unknown, `${unconfirmed} applied, ${unknown} unknown`)
+      if (usesCompareAndSet) assert.ok(unknown <= 1)
+    })
+
+    test('keeps the order of adds and compare-and-sets', async ({ fleet, remote }) => {
+      const counter = remote.client.counter('/n')
+      const calls = [counter.add(1), counter.add(2), counter.compareAndSet(3, 10), counter.add(4), counter.add(5)]
+      assert.deepEqual(await fleet.until(Promise.all(calls)), [1, 3, true, 14, 19])
+    })
+
+    test('adds nothing if it is aborted while it waits for its turn', async ({ fleet, remote, add }) => {
+      const [counter, abort] = [remote.client.counter('/n'), new AbortController()]
+      const set = counter.compareAndSet(0, 10)
+      const aborted = assert.rejects(counter.add(5, { signal: abort.signal }), { name: 'AbortError' })
+      await fleet.advance(10)
+      abort.abort()
+      await fleet.until(Promise.all([set, aborted]))
+      assert.equal(await add('/n'), 11)
     })
   })
 
@@ -105,6 +125,46 @@ describe('counter.add in the state machine', () => {
     assert.ok((await add('/n')) < 10)
     assert.equal((await fleet.until(Promise.all(near))).at(-1), 101)
   })
+
+  test('sends concurrent adds in one round trip', async ({ fleet, remote }) => {
+    const since = fleet.now
+    const sums = await fleet.until(Promise.all(Array.from({ length: 50 }, () => remote.client.counter('/n').add())))
+    assert.deepEqual([sums[0], sums.at(-1), Math.round((fleet.now - since) / 50)], [1, 50, 1])
+  })
+
+  test('writes concurrent adds as one entry, with a version for each', async ({ fleet, coord, add }) => {
+    await add('/n')
+    const before = (await fleet.until(coord.getData('/n'))).stat
+    const sums = await Promise.all([add('/n', 10), add('/n', -20), add('/n', 100)])
+    const { stat } = await fleet.until(coord.getData('/n'))
+    assert.deepEqual([sums, stat.mzxid - before.mzxid, stat.version], [[11, -9, 91], 1n, 3])
+  })
+
+  test('rejects only the add of a batch that overflows', async ({ fleet, remote }) => {
+    const adds = [1, Number.MAX_SAFE_INTEGER, 2].map((amount) => remote.client.counter('/n').add(amount))
+    const results = await fleet.until(Promise.allSettled(adds))
+    assert.deepEqual(
+      results.map((result) => (result.status === 'fulfilled' ? result.value : result.reason.name)),
+      [1, 'RangeError', 3],
+    )
+  })
+
+  test('leaves an aborted add out of its batch', async ({ fleet, remote }) => {
+    const [counter, abort] = [remote.client.counter('/n'), new AbortController()]
+    const [first, aborted, last] = [counter.add(1), counter.add(10, { signal: abort.signal }), counter.add(100)]
+    abort.abort()
+    await assert.rejects(aborted, { name: 'AbortError' })
+    assert.deepEqual(await fleet.until(Promise.all([first, last])), [1, 101])
+  })
+
+  for (const compatibleWith of [undefined, '0.13.0'])
+    it(`keeps a burst below the limit on outstanding calls at level ${compatibleWith ? 11 : 12} @slow`, async () => {
+      await using fleet = await VirtualFleet.start({ members: 1, join: { compatibleWith } })
+      const coord = fleet.machine.coord as Coord
+      await fleet.until(coord.sync())
+      const adds = Array.from({ length: 70_000 }, (_, at) => coord.counter(`/counters/${at % 100}`).add())
+      assert.equal((await fleet.until(Promise.all(adds))).at(-1), 700)
+    })
 
   test("does not create a confined client's root", async ({ fleet, coord }) => {
     const request = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true } as const

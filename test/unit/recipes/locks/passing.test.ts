@@ -7,18 +7,20 @@ import { VirtualFleet } from '../../remote/fleet.ts'
 
 const oneWayMs = 10
 
-const test = testWith(async () => {
-  const fleet = await VirtualFleet.start({
-    members: 1,
-    delayMs: { min: oneWayMs, max: oneWayMs },
-    join: { valueEncoding: 'json' },
+const testAt = (compatibleWith?: string) =>
+  testWith(async () => {
+    const fleet = await VirtualFleet.start({
+      members: 1,
+      delayMs: { min: oneWayMs, max: oneWayMs },
+      join: { valueEncoding: 'json', compatibleWith },
+    })
+    const remote = fleet.connect<unknown>({ valueEncoding: 'json' })
+    const { client } = remote
+    await fleet.until(client.sync())
+    const coord = fleet.machine.coord as Coord
+    return { fleet, remote, client, coord, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
   })
-  const remote = fleet.connect<unknown>({ valueEncoding: 'json' })
-  const { client } = remote
-  await fleet.until(client.sync())
-  const coord = fleet.machine.coord as Coord
-  return { fleet, remote, client, coord, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
-})
+const test = testAt()
 
 const times = <T>(length: number, call: (index: number) => Promise<T>): Promise<T[]> =>
   Promise.all(Array.from({ length }, (_, index) => call(index)))
@@ -113,49 +115,63 @@ describe('thirty waiters of one session are served together and in order', () =>
     })
 })
 
-describe('a node that is watched in the round trip of its create', () => {
-  const takes: Record<string, (client: Client) => Promise<Lock>> = {
-    '/s/leases': (client) => client.semaphore('/s', 3).acquire(),
-    '/q/items': (client) => client.queue('/q').take(),
-  }
-  for (const [parent, take] of Object.entries(takes))
-    for (const afterMs of [0, oneWayMs - 1, oneWayMs + 1])
-      test(`below ${parent}, is lost one hop after a deletion at ${afterMs} ms`, async ({ fleet, client, coord }) => {
-        await fleet.until(times(2, (index) => coord.queue('/q').put(index)).then(() => take(coord)))
-        const created = new Promise<string>((resolve) => {
-          void coord.addWatch(parent, 'persistent-recursive', ({ path }) => resolve(path as string))
-        })
-        const handles: Lock[] = []
-        take(client).then(
-          (handle) => handles.push(handle),
-          () => {},
-        )
-        const path = await fleet.until(created)
-        await fleet.advance(afterMs)
-        await fleet.until(coord.delete(path))
-        await fleet.advance(oneWayMs + 0.5)
-        assert.ok(handles.every(({ held }) => !held))
-        if (afterMs > 0) assert.equal(handles.length, 1)
-      })
+describe('a node that is watched before its handle is returned', () => {
+  const takeItem = (client: Client): Promise<Lock> => client.queue('/q').take()
+  // If the state machine chooses the item, the watch follows a round trip after the create.
+  const takes = [
+    ['/s/leases', (client: Client) => client.semaphore('/s', 3).acquire(), 0, undefined],
+    ['/q/items', takeItem, 0, '0.13.0'],
+    ['/q/items', takeItem, 2 * oneWayMs, undefined],
+  ] as const
+  for (const [parent, take, watchedMs, compatibleWith] of takes)
+    for (const afterMs of [0, watchedMs + oneWayMs - 1, watchedMs + oneWayMs + 1])
+      testAt(compatibleWith)(
+        `below ${parent} after ${watchedMs} ms, is lost one hop after a deletion at ${afterMs} ms`,
+        async ({ fleet, client, coord }) => {
+          await fleet.until(times(2, (index) => coord.queue('/q').put(index)).then(() => take(coord)))
+          const created = new Promise<string>((resolve) => {
+            void coord.addWatch(parent, 'persistent-recursive', ({ path }) => resolve(path as string))
+          })
+          const handles: Lock[] = []
+          take(client).then(
+            (handle) => handles.push(handle),
+            () => {},
+          )
+          const path = await fleet.until(created)
+          await fleet.advance(afterMs)
+          await fleet.until(coord.delete(path))
+          await fleet.advance(oneWayMs + 0.5)
+          assert.ok(handles.every(({ held }) => !held))
+          if (afterMs > 0) assert.equal(handles.length, 1)
+        },
+      )
 })
 
 describe('a take that follows an aborted take', () => {
-  test('can be aborted during the cleanup, and keeps the order', async ({ fleet, client }) => {
-    const queue = client.queue('/q')
-    await fleet.until(times(20, (index) => queue.put(index)))
-    for (let index = 0; index < 20; index += 1) {
-      for (const ms of [2.5 * index, 1]) {
-        const abort = new AbortController()
-        const taken = queue.take({ signal: abort.signal }).catch(() => undefined)
-        await fleet.advance(ms)
-        abort.abort()
-        assert.equal(await fleet.until(taken), undefined)
-      }
-      const item = await fleet.until(queue.take())
-      assert.equal(item.value, index)
-      await fleet.until(item.done())
-    }
-  })
+  // The last abort comes just before a take would resolve.
+  for (const [compatibleWith, stepMs] of [
+    ['0.13.0', 2.5],
+    [undefined, 2],
+  ] as const)
+    testAt(compatibleWith)(
+      `can be aborted during the cleanup, and keeps the order at level ${compatibleWith ? 11 : 12}`,
+      async ({ fleet, client }) => {
+        const queue = client.queue('/q')
+        await fleet.until(times(20, (index) => queue.put(index)))
+        for (let index = 0; index < 20; index += 1) {
+          for (const ms of [stepMs * index, 1]) {
+            const abort = new AbortController()
+            const taken = queue.take({ signal: abort.signal }).catch(() => undefined)
+            await fleet.advance(ms)
+            abort.abort()
+            assert.equal(await fleet.until(taken), undefined)
+          }
+          const item = await fleet.until(queue.take())
+          assert.equal(item.value, index)
+          await fleet.until(item.done())
+        }
+      },
+    )
 })
 
 describe('the concurrent takes of one session', () => {

@@ -1,8 +1,9 @@
 /** The cost of a take as the queue grows. */
 import assert from 'node:assert/strict'
 import { Znodes } from '../../../../lib/api/znodes.ts'
-import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import type { Coord } from '../../../../lib/index.ts'
 import { replaced } from '../../../support/system-faults.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 /** Counts the listings of the items, and the total number of names returned. */
 function countListings(counts: { listings: number; names: number }): Disposable {
@@ -23,10 +24,11 @@ function countListings(counts: { listings: number; names: number }): Disposable 
 
 describe('take() on a long queue @slow', () => {
   for (const items of [2000, 6000]) {
-    it(`reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
-      const [a] = ensemble.coords
-      await a.queue('/jobs').put('first')
+    it(`at level 11, reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
+      const join = { valueEncoding: 'utf8', compatibleWith: '0.13.0' } as const
+      await using ensemble = await VirtualFleet.start({ members: 1, join })
+      const a = ensemble.machine.coord as Coord<string>
+      await ensemble.until(a.queue('/jobs').put('first'))
       for (let start = 0; start < items; start += 2000) {
         const create = { type: 'create', path: '/jobs/items/i-', data: 'next', mode: 'persistent-sequential' } as const
         await ensemble.until(a.multi(Array.from({ length: 2000 }, () => create)))

@@ -1,0 +1,46 @@
+/** Random puts and claims on a queue. Each claim is compared with a plain search of the tree. */
+import assert from 'node:assert/strict'
+import { duePrefixOf, isItem } from '../../../lib/core/queues/protocol.ts'
+import { bytes } from '../../unit/core/tree/fixture.ts'
+import type { Writer } from './writer.ts'
+
+export function putItems(writer: Writer): void {
+  const { random } = writer
+  const create = { type: 'create', data: bytes(writer.value()), parents: true } as const
+  for (let left = random.between(1, 8); left > 0; left -= 1) {
+    const path = `/queue/items/${random.pick(['i-', 'i-', '000000001-', '000000002-'])}`
+    writer.write({ ...create, path, mode: 'persistent-sequential', acl: writer.acl() })
+  }
+  if (random.chance(0.3)) writer.write({ ...create, path: '/queue/line/w-', mode: 'ephemeral-sequential' })
+  const delayed = `/queue/delayed/${duePrefixOf(random.pick([0, 9e14]))}~i~${'0'.repeat(32)}`
+  if (random.chance(0.1)) writer.write({ ...create, path: delayed, mode: 'persistent' })
+}
+
+export function claimItem(writer: Writer): void {
+  const { random, tree } = writer
+  const [items, taken] = [writer.childrenOf('/queue/items'), writer.childrenOf('/queue/taken')]
+  const free = items.filter(
+    (name) => isItem(name) && !taken.includes(name) && tree.find(`/queue/items/${name}`)?.numChildren === 0,
+  )
+  const after = random.chance(0.2) ? random.pick([...items, 'z']) : undefined
+  const answer = writer.decide('/queue', {
+    of: 'claim',
+    nonce: bytes('"nonce"'),
+    hasMovedDue: random.chance(0.7),
+    reserved: random.pick([undefined, 0, 2]),
+    waiter: random.chance(0.3) ? random.pick([...writer.childrenOf('/queue/line'), 'gone', '..', 'a/b']) : undefined,
+    after,
+  })
+  if (answer?.of !== 'claim') return
+  if (answer.isDeclined) writer.outcomes.add('declined')
+  const { name, token } = answer
+  if (name === undefined) return
+  writer.outcomes.add('claimed')
+  assert.ok(free.includes(name))
+  const markers = [`/queue/items/${name}/taken`, `/queue/taken/${name}`]
+  for (const marker of markers) assert.equal(tree.find(marker)?.czxid, token)
+  if (after === undefined && taken.every((marker) => items.includes(marker))) assert.equal(name, free[0])
+  // The consumer finishes the item, releases it or keeps it.
+  const deleted = random.pick([[...markers, `/queue/items/${name}`], markers, []])
+  for (const path of deleted) writer.write({ type: 'delete', path, version: -1 })
+}
