@@ -25,10 +25,12 @@ export interface LimitsRecord {
 
 /**
  * The size from which a group without a size limit rejects jobs that have an order key. One dead letter would otherwise
- * let its successors fill the queue or the memory. Without a group, the limit applies to each key.
+ * let its successors fill the queue or the memory. Without a group, the limit applies to each key. The lower count
+ * keeps the last tenth of a queue from several such groups.
  */
-export const orderedBacklogMax: { readonly count: number; readonly bytes: number } = {
+export const orderedBacklogMax: Readonly<Record<'count' | 'countIfCrowded' | 'bytes', number>> = {
   count: 10_000,
+  countIfCrowded: 1000,
   bytes: 32 * 2 ** 20,
 }
 
