@@ -1,10 +1,13 @@
 /**
- * Checks the recipes' pages against api/current.txt. A page shows each of its recipe's functions, and names no member
- * that does not exist. If it has tables of members, their first column lists every function, method, property and
- * event, and every field of an option or a result appears in code on that page.
+ * Checks the recipes' documentation against api/current.txt. Every function, method, property, event and field has a doc
+ * comment. A page shows each of its recipe's functions, and names no member that does not exist. If it has tables of
+ * members, their first column lists every function, method, property and event, and every field of an option or a result
+ * appears in code on that page.
  */
 import assert from 'node:assert/strict'
-import { textOf } from './pages.ts'
+import { join } from 'node:path'
+import ts from 'typescript-5.9'
+import { root, textOf } from './pages.ts'
 
 interface Recipe {
   /** The page in docs/guides, unless it has the recipe's name. */
@@ -141,6 +144,42 @@ function documentedIn(page: string): string[] {
     })
   })
 }
+
+/** Returns the doc comment of an export, or of a member of an exported type. It is empty if there is none. */
+function readComments(): (name: string, member?: string) => string {
+  const files = ['lib/recipes/index.ts', 'lib/index.ts'].map((file) => join(root, file))
+  const options = { module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true, types: [] }
+  const program = ts.createProgram(files, options)
+  const checker = program.getTypeChecker()
+  const exports = files.flatMap((file) =>
+    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file) as ts.SourceFile) as ts.Symbol),
+  )
+  return (name, member) => {
+    const exported = exports.find((symbol) => symbol.name === name) ?? assert.fail(`${name} is not exported`)
+    const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported
+    if (member === undefined) return ts.displayPartsToString(symbol.getDocumentationComment(checker))
+    const type = checker.getDeclaredTypeOfSymbol(symbol)
+    const declared = (type.isUnion() ? type.types : [type]).flatMap((form) => form.getProperty(member) ?? [])
+    return ts.displayPartsToString(declared.flatMap((property) => property.getDocumentationComment(checker)))
+  }
+}
+
+describe('the doc comments of the recipes @slow', () => {
+  let commentOf: ReturnType<typeof readComments>
+  before(function () {
+    this.timeout(120_000)
+    commentOf = readComments()
+  })
+
+  for (const [name, { functions, handles = {}, data }] of Object.entries(recipes))
+    it(`describe every function, member, event and field of ${name}`, () => {
+      const types = [...Object.keys(handles).flatMap((type) => [type, ...eventTypesOf(type)]), ...wordsOf(data)]
+      const members = types.flatMap((type) =>
+        membersOf(type).flatMap((member) => (commentOf(type, member) === '' ? `${type}.${member}` : [])),
+      )
+      assert.deepEqual([...wordsOf(functions).filter((word) => commentOf(word) === ''), ...members], [])
+    })
+})
 
 describe('the pages of the recipes', () => {
   for (const [name, { page: file = name, functions, handles = {}, data }] of Object.entries(recipes)) {
