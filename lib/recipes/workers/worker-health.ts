@@ -9,6 +9,7 @@ import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { backoffMaxMs } from '../../core/jobs/records/run-record.ts'
 import { listChildren, readChildren } from '../common/parents.ts'
 import { nameOf } from '../common/paths.ts'
+import { retryThroughOutages } from '../common/retries.ts'
 import { failing } from './inboxes.ts'
 import { type WorkersPaths, workerOf } from './workers-tree.ts'
 
@@ -56,15 +57,14 @@ export class WorkerHealth {
     this.#failures += 1
     if (!this.isSuspect || this.#marked === inbox) return
     this.#marked = inbox
-    session.setData(inbox, failing).catch(() => {
-      this.#marked = undefined
-    })
+    this.#writeMark(session, inbox)
   }
 
   noteSuccess(session: RecipeSession, inbox: string): void {
     this.#clear()
-    if (this.#marked === inbox) session.setData(inbox, undefined).catch(() => {})
+    if (this.#marked !== inbox) return
     this.#marked = undefined
+    this.#writeMark(session, inbox)
   }
 
   /** Resolves with the delay of a retry that the worker must return, or with undefined if it may run. Never rejects. */
@@ -93,6 +93,13 @@ export class WorkerHealth {
     if (peers === 'free') return delayMs.ifFree
     // The delay grows like a backoff, so that a backlog of retries does not keep this worker from new work.
     return Math.min(Math.max(delayMs.ifBusy, Math.min(ageMs, now - since) / 2), backoffMaxMs)
+  }
+
+  /** A repeated write has the current state, so that it cannot undo a later one. */
+  #writeMark(session: RecipeSession, inbox: string): void {
+    const write = (): Promise<unknown> => session.setData(inbox, this.#marked === inbox ? failing : undefined)
+    // Never rejects.
+    void retryThroughOutages(this.#context, session, write)
   }
 
   #clear(): void {

@@ -154,6 +154,15 @@ describe('a retry that a failing worker has left to the others', () => {
     )
   })
 
+  it('runs if an ACL keeps the workers from telling each other that they fail @slow', async () => {
+    await using queue = await open(kinds['jobs'] as Kind, 3, 2, () => true)
+    const acl = [{ scheme: 'world', id: 'anyone', permissions: 'cdr' }] as const
+    for (const { id } of queue.workers)
+      await queue.ensemble.until(queue.ensemble.coords[0].setAcl(`/jobs/mails/inbox/${id}`, acl))
+    await queue.submit(30)
+    await queue.untilEnded(30, 4250)
+  })
+
   it("runs with the policy 'sticky', which never moves a retry @slow", async () => {
     const sticky: Kind = (coord, attempts) => {
       const workers = coord.workers<number>('/mails', { attempts, policy: 'sticky' })
