@@ -14,7 +14,12 @@ import { withDeeperStack } from '../../system/traced.ts'
 export type FailedOperation = Operation | ReadOperation | NodeRead
 
 /** Throws if the result is an error. For a multi, the error describes the first operation that failed. */
-export function throwIfError(result: CallResult, strip: (path: string) => string, operation?: FailedOperation): void {
+export function throwIfError(
+  result: CallResult,
+  strip: (path: string) => string,
+  operation?: FailedOperation,
+  isOfRecipe = false,
+): void {
   if (result.type !== 'error') return
   const { index, results: absolute, budget } = result as ErrorResult
   const results = absolute?.map((sub) =>
@@ -25,7 +30,8 @@ export function throwIfError(result: CallResult, strip: (path: string) => string
   const all = found === undefined ? pathsIn(operation).map(strip) : []
   const path = found ?? (all.length === 1 ? all[0] : undefined)
   if (budget !== undefined) throw withDeeperStack(() => budgetError(budget, { path, index, results }))
-  const reason = 'reason' in result ? result.reason : (hintFor(result.code, path, operation, index) ?? listOf(all))
+  const reason =
+    'reason' in result ? result.reason : (hintFor(result.code, path, operation, index, isOfRecipe) ?? listOf(all))
   // This code also reports a timeout or a lost session while there is a quorum. The reason names the cause.
   const text = result.code === 'COORD_NO_QUORUM' ? 'the request was not served' : errorCodes[result.code].text
   const message = reason === undefined ? undefined : `${text}: ${reason}`
@@ -57,6 +63,7 @@ function hintFor(
   path: string | undefined,
   operation: FailedOperation | undefined,
   index: number | undefined,
+  isOfRecipe: boolean,
 ): string | undefined {
   const failed = operation?.type === 'multi' ? operation.operations[index ?? 0] : operation
   if (path === undefined || failed === undefined) return undefined
@@ -69,5 +76,7 @@ function hintFor(
   if (code === 'COORD_NO_CHILDREN_FOR_EPHEMERALS') return `${parent}, the parent of ${path}`
   if (code === 'COORD_NOT_EMPTY') return `${path}: delete them first${option('{ recursive: true }')}`
   if (code === 'COORD_BAD_VERSION' && 'version' in failed) return `${path} does not have version ${failed.version}`
+  if (code === 'COORD_NO_AUTH' && isOfRecipe)
+    return `${path}: a recipe's nodes inherit their parent's ACL, so admit this session there, or give the recipe its own acl`
   return undefined
 }

@@ -288,6 +288,19 @@ describe('a recipe below a protected node @slow', () => {
 })
 
 describe('an inherited ACL @slow', () => {
+  scenario('is named as a cause when it denies a recipe, but not for a plain node', async ({ owner, guest }) => {
+    const uses = [
+      (app: App) => app.queue('/payroll/queue').put(1),
+      (app: App) => app.counter('/payroll/counter').add(),
+      (app: App) => app.namespace('/payroll').lock('/lock'),
+    ]
+    for (const use of uses) {
+      await use(owner)
+      await assert.rejects(use(guest), { code: 'COORD_NO_AUTH', message: /inherit their parent's ACL, so admit/ })
+    }
+    await assert.rejects(guest.create('/payroll/plain'), { message: /operation: \/payroll\/plain$/ })
+  })
+
   scenario("looks like any other, and becomes the node's own with setAcl", async ({ owner, exposed }) => {
     await owner.counter('/payroll/a/b').add()
     const { acl, stat } = await owner.getAcl('/payroll/a')
