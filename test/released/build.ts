@@ -70,15 +70,20 @@ export const storesOf = (release: string): string[] =>
  */
 const here = resolve('test/released')
 
+const filesOf = (release: string, archive: string): Readonly<Record<string, string>> =>
+  JSON.parse(brotliDecompressSync(readFileSync(join(here, release, archive))).toString()) as Record<string, string>
+
+/** Returns the programs of a release's examples, by their paths in that folder. Only the last release has them. */
+export const examplesOf = (release: string): Readonly<Record<string, string>> => filesOf(release, 'examples.br')
+
 /**
  * Unpacks a release as npm would install it, and returns its folder. The release uses this repository's dependencies.
  */
 export function installed(release: string): string {
   const folder = join(here, '../../node_modules/.released', release)
   if (existsSync(folder)) return folder
-  const packed = brotliDecompressSync(readFileSync(join(here, release, 'package.br'))).toString()
   const unpacked = `${folder}-${process.pid}`
-  for (const [path, text] of Object.entries(JSON.parse(packed) as Record<string, string>)) {
+  for (const [path, text] of Object.entries(filesOf(release, 'package.br'))) {
     mkdirSync(dirname(join(unpacked, path)), { recursive: true })
     writeFileSync(join(unpacked, path), text)
   }

@@ -1,7 +1,7 @@
 /**
  * Archives a release build for the tests: `npx tsx test/released/pack.ts FOLDER 0.2.0-alpha.1`, where FOLDER is a
  * checkout of that release in which `npm ci` has run. The archive contains the ES modules and declarations that are
- * reachable from the entry points.
+ * reachable from the entry points. A second archive has the programs of the release's examples.
  */
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -32,7 +32,19 @@ for (const { source } of listEntryPoints(folder)) add(join('dist', source.replac
 const target = fileURLToPath(new URL(`${release}/`, import.meta.url))
 mkdirSync(target, { recursive: true })
 const { BROTLI_PARAM_LGWIN: window } = constants
-const sorted = [...files].sort(([one], [other]) => (one < other ? -1 : 1))
-const packed = brotliCompressSync(JSON.stringify(Object.fromEntries(sorted)), { params: { [window]: 24 } })
-writeFileSync(join(target, 'package.br'), packed)
-console.log(`${files.size} files, ${packed.length} bytes`)
+
+function write(name: string, texts: readonly (readonly [path: string, text: string])[]): void {
+  const sorted = texts.toSorted(([one], [other]) => (one < other ? -1 : 1))
+  const packed = brotliCompressSync(JSON.stringify(Object.fromEntries(sorted)), { params: { [window]: 24 } })
+  writeFileSync(join(target, name), packed)
+  console.log(`${name}: ${texts.length} files, ${packed.length} bytes`)
+}
+
+write('package.br', [...files])
+const examples = join(folder, 'examples')
+write(
+  'examples.br',
+  readdirSync(examples, { recursive: true, encoding: 'utf8' })
+    .filter((path) => /\.(?:ts|mjs)$/.test(path) && !path.includes('node_modules'))
+    .map((path) => [path, readFileSync(join(examples, path), 'utf8')]),
+)

@@ -1,0 +1,181 @@
+/** The examples that are rehearsed, each with the way in which its manual replaces a process. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { encodeRecord } from '../../../lib/core/lease/record.ts'
+import { fileLease } from '../../released/file-lease.ts'
+import { textOf } from '../../repo/docs/pages.ts'
+import { repeatsOf } from './ledger.ts'
+import type { Site } from './site.ts'
+
+/** The three processes of an example. */
+export interface Deployment {
+  /** The flags and variables with which the CLI reaches the ensemble. */
+  readonly tool: () => readonly [flags: readonly string[], env?: NodeJS.ProcessEnv]
+  /** Starts the first process, as configured. */
+  readonly startOne: () => void
+  readonly startAll: () => void
+  /** Replaces the oldest process with one of the installed build. */
+  readonly replace: () => Promise<void>
+  /** Sends a user's request, which has the given number. */
+  readonly request: (number: number) => Promise<Response>
+  /** Checks the example's own data against the answers to all successful requests. */
+  readonly verify: (answers: readonly string[]) => Promise<void> | void
+}
+
+export interface Example {
+  readonly title: string
+  readonly program: string
+  /** The option that the changelog requires. */
+  readonly storage?: string
+  readonly losesDataInFullStop?: boolean
+  /** `ports` are free. The first one is the `memberPort` of the site. */
+  readonly deploy: (site: Site, ports: readonly number[]) => Deployment | Promise<Deployment>
+}
+
+const secret = 'the secret of the rehearsed ensemble'
+const three = [0, 1, 2]
+
+const assertCountedOnce = (answers: readonly string[]): void =>
+  assert.deepEqual(repeatsOf(answers), [], 'numbers that two requests got')
+
+/** Three founders, each of which is stopped and then started again. */
+function founders(
+  site: Site,
+  variablesOf: (index: number) => NodeJS.ProcessEnv,
+): Pick<Deployment, 'startOne' | 'startAll' | 'replace'> {
+  const indexes = new Map<number | undefined, number>()
+  const start = (index: number): void => void indexes.set(site.spawn(variablesOf(index)).pid, index)
+  return {
+    startOne: () => start(0),
+    startAll: () => three.forEach(start),
+    replace: async () => {
+      const pid = site.pids[0] as number
+      await site.until('the member can stop', () => site.command<boolean>('canStop', pid))
+      await site.stop(pid)
+      start(indexes.get(pid) as number)
+    },
+  }
+}
+
+/** Interchangeable replicas with new addresses. A replica starts before its predecessor stops. */
+async function replicas(site: Site, [memberPort, port]: readonly number[]): Promise<Deployment> {
+  // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
+  const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 30_000, isClosed: true }
+  const lease = fileLease(site.folder.at('lease'))
+  await lease.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
+  const hosts = new Map<number | undefined, string>()
+  const start = (): void => {
+    const host = `127.0.0.${hosts.size + 2}`
+    const variables = { POD_IP: host, PRIVATE_IP: host, HOST: host, PORT: `${port}`, COORD_SECRET: secret }
+    hosts.set(site.spawn(variables).pid, host)
+  }
+  const hostAt = (index: number): string => hosts.get(site.pids.at(index)) ?? assert.fail('no such replica runs')
+  return {
+    tool: () => [['--peers', `ws://${hostAt(-1)}:${memberPort}`], { COORD_SECRET: secret }],
+    startOne: start,
+    startAll: () => three.forEach(start),
+    replace: async () => {
+      start()
+      await site.untilWorking(4)
+      await site.stop(site.pids[0] as number)
+    },
+    request: (number) => fetch(`http://${hostAt(number % 3)}:${port}/`),
+    verify: assertCountedOnce,
+  }
+}
+
+export const examples: readonly Example[] = [
+  {
+    title: 'the shop, with share',
+    program: 'shop/shop.ts',
+    deploy: (site, [, port]) => {
+      // The shop starts its other processes itself, and replaces those that exit.
+      const start = (): void => void site.spawn({ SHOP_DIR: site.folder.path, PORT: `${port}` })
+      const mailed = (): string[] =>
+        readFileSync(site.folder.at('mails.txt'), 'utf8')
+          .match(/(?<=: order )\d+/g)
+          ?.map((number) => `${number}\n`) ?? []
+      return {
+        tool: () => [['--share', site.folder.at('coord')]],
+        startOne: start,
+        startAll: start,
+        replace: () => site.stop(site.pids[0] as number),
+        request: () => fetch(`http://127.0.0.1:${port}/orders`, { method: 'POST' }),
+        verify: async (answers) => {
+          await site.until('every order has its mail', () => new Set([...mailed(), ...answers]).size <= mailed().length)
+          assertCountedOnce(answers)
+          assertCountedOnce(mailed())
+        },
+      }
+    },
+  },
+  {
+    title: 'the production program, with peers',
+    program: 'frameworks/machines/server.mjs',
+    deploy: (site, [memberPort, port]) => {
+      const hostOf = (index: number): string => `127.0.0.${index + 1}`
+      const [certify] = /^openssl req .*?^\}$/ms.exec(textOf('docs/operations/production.md')) ?? []
+      const script = [certify, ...three.map((index) => `certify orders-${index} ${hostOf(index)}`)].join('\n')
+      execFileSync('sh', ['-ec', script], { cwd: site.folder.path, stdio: 'pipe' })
+      const peers = three.map((index) => `wss://${hostOf(index)}:${memberPort}`).join()
+      const fileOf = (name: string): string => site.folder.at('orders-0', name)
+      return {
+        ...founders(site, (index) => ({
+          COORD_NAME: `orders-${index}`,
+          COORD_HOST: hostOf(index),
+          COORD_PEERS: peers,
+          PORT: `${port}`,
+          CONFIGURATION_DIRECTORY: site.folder.at(`orders-${index}`),
+          STATE_DIRECTORY: site.folder.at(`orders-${index}`),
+        })),
+        tool: () => [
+          ['--peers', peers, '--ca', fileOf('ca.crt'), '--cert', fileOf('tls.crt'), '--key', fileOf('tls.key')],
+        ],
+        request: (number) => fetch(`http://${hostOf(number % 3)}:${port}/`),
+        verify: assertCountedOnce,
+      }
+    },
+  },
+  {
+    title: 'the microservices, whose peers get a directory',
+    program: 'microservices/main.ts',
+    storage: `storage: process.env.FOLDER + '/' + name`,
+    deploy: (site, [, ...ports]) => {
+      const peers = three.map((index) => `ws://127.0.0.1:${ports[index]}`).join()
+      const read = async <T>(index: number, path: string): Promise<T> =>
+        (await (await fetch(`http://127.0.0.1:${ports[index]}${path}`)).json()) as T
+      return {
+        ...founders(site, (index) => ({
+          NAME: ['gateway', 'orders', 'billing'][index],
+          PORT: `${ports[index]}`,
+          PEERS: peers,
+          COORD_SECRET: secret,
+        })),
+        tool: () => [['--peers', peers], { COORD_SECRET: secret }],
+        request: (number) =>
+          fetch(`http://127.0.0.1:${ports[0]}/orders`, { method: 'POST', body: `{"id":"${number}","items":1}` }),
+        verify: async (answers) => {
+          const ids = answers.map((answer) => (JSON.parse(answer) as { id: string }).id)
+          await site.until('every order has its invoice', async () => {
+            const invoices = await read<string[]>(2, '/invoices')
+            return ids.every((id) => invoices.includes(id))
+          })
+          assert.ok((await read<number>(1, '/sold')) >= ids.length)
+        },
+      }
+    },
+  },
+  {
+    title: 'replicas with bootstrap and an archive',
+    program: 'frameworks/kubernetes-archive/server.mjs',
+    deploy: replicas,
+  },
+  {
+    title: 'replicas with bootstrap, in memory',
+    program: 'frameworks/postgres-replicas/server.mjs',
+    storage: "storage: 'memory'",
+    losesDataInFullStop: true,
+    deploy: replicas,
+  },
+]
