@@ -32,18 +32,16 @@ describe('a process that ends after unref()', () => {
       assert.notEqual(await host.exists('/up'), undefined)
     })
 
-  for (const [action, warns] of Object.entries({
-    submit: true,
-    add: true,
-    create: true,
-    'create in a session': true,
-    'await a submit': false,
-    'start a worker': false,
-    'time out': false,
-  }))
-    it(`${warns ? 'warns' : 'does not warn'} of an unanswered write if its last action is to ${action}`, async () => {
+  for (const action of ['submit', 'add', 'set a cache', 'create', 'create in a session'])
+    it(`first completes the writes that it has begun: ${action}`, async () => {
+      await using _host = await joinEnsemble({ share: folder.at('coord') })
+      assert.match((await run(action)).stdout, /written/)
+    })
+
+  for (const action of ['start a worker', 'wait for a lock', 'subscribe'])
+    it(`does not wait for other processes: ${action}`, async () => {
       await using host = await joinEnsemble({ share: folder.at('coord') })
       await host.lock('/tool')
-      assert.equal((await run(action)).stderr.includes('COORD_WARN_UNANSWERED_WRITE'), warns)
+      assert.equal((await run(action)).stdout, 'waiting\n')
     })
 })

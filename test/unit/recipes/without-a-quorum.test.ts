@@ -133,7 +133,7 @@ const others = [
   // State that is local to this process.
   'Client.isOver',
   'Client.isWorking',
-  'Client.hasUnansweredWrite',
+  'Client.hasUnansweredCall',
   'Election.isWorking',
   'Held.hasSignal',
   'Held.hasToldEnd',

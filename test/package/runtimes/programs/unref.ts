@@ -18,12 +18,16 @@ const sequential = { mode: 'persistent-sequential' } as const
 
 /** A fast host can answer a single write before the process ends. */
 async function repeat(write: () => Promise<unknown>): Promise<void> {
-  for (;;) await write()
+  for (let count = 0; count < 20; count++) await write()
+  console.log('written')
 }
 
 const actions: Record<string, () => unknown> = {
   lock: () => coord.lock('/tool').then(() => 'locked'),
-  'time out': () => coord.lock('/tool', { timeoutMs: 200 }).catch(({ code }) => code),
+  'wait for a lock'() {
+    void coord.lock('/tool')
+    return 'waiting'
+  },
   submit: () => void repeat(() => coord.jobs('mails').submit(1)),
   add: () => void repeat(() => coord.counter('/count').add()),
   create: () => void repeat(() => coord.create('/a', 1, sequential)),
@@ -31,16 +35,20 @@ const actions: Record<string, () => unknown> = {
     const session = await coord.namespace('/').openSession()
     void repeat(() => session.create('/b', 1, sequential))
   },
-  'await a submit': () =>
+  async 'set a cache'() {
+    const cache = await coord.cache('/limit')
+    void repeat(() => cache.set(1))
+  },
+  subscribe: () =>
     coord
-      .jobs('mails')
-      .submit(1)
-      .then(() => 'submitted'),
+      .topic('/prices')
+      .subscribe(() => {})
+      .then(() => 'waiting'),
   'start a worker': () =>
     coord
       .jobs('mails')
       .work(() => {})
-      .then(() => 'working'),
+      .then(() => 'waiting'),
   async 'save at exit'() {
     await coord.create('/up', 1, { mode: 'ephemeral' })
     process.on('exit', () => console.log(coord.session.id, coord.session.password))
