@@ -4,6 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { connect as connectSocket, createServer as createSocketServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { type ServeClientsOptions, serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
@@ -192,6 +193,20 @@ describe('serveClients', () => {
     writer: { root: '/shop', access: 'write' },
   }
   const authenticate = (_request: unknown, token: string | undefined) => grants[token ?? '']
+
+  it('rejects a client behind a TCP proxy of its own account, if it has no authenticate callback', () =>
+    served({}, async (address) => {
+      const { port } = new URL(address)
+      const proxy = createSocketServer((socket) => {
+        pipeline(socket, connectSocket(Number(port), '127.0.0.1'), socket, () => {})
+      })
+      await listenOn(proxy)
+      const proxied = connect(address.replace(port, `${portOf(proxy)}`)).then((client) => client.close())
+      await assert.rejects(
+        proxied.finally(() => proxy.close()),
+        { code: 'COORD_AUTH_FAILED', message: /without a proxy or tunnel/ },
+      )
+    }))
 
   it('does not match an ip ACL entry against the proxy’s address when a client connects through a proxy', () =>
     served({ authenticate: () => ({ access: 'write' }) }, async (address, coord) => {

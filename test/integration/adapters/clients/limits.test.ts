@@ -38,7 +38,7 @@ describe('serveClients with resource limits', () => {
 
   it('carries a large value through a proxy that splits messages into small fragments', async () => {
     await using coord = await joinEnsemble()
-    await using server = await serveClients(coord, { port: 0 })
+    await using server = await serveClients(coord, { port: 0, authenticate: () => ({ access: 'write' }) })
     const proxy = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', (near) => {
       near.pause()
       const far = new WebSocket(server.address, subprotocol).on('open', () => near.resume())
