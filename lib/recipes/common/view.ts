@@ -33,8 +33,8 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
   }
 
   /**
-   * Whether the view may be out of date, because the client has no quorum or the view cannot read or keep up with its
-   * nodes.
+   * Whether the view may be out of date, because the client has no quorum, the process has been frozen for most of
+   * its session timeout, or the view cannot read or keep up with its nodes.
    *
    * A write resolves once the client's views show it. If a view takes more than 2 s (or `requestTimeoutMs`, if
    * shorter), the write resolves anyway, and the view becomes `stale`.
@@ -45,7 +45,8 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
    * is restored. It can take 30 s per 500 nodes to notice this.
    */
   get stale(): boolean {
-    return this.context.state !== 'connected' || this.source.isBehind
+    // After a freeze, the state changes only once timers have run, whereas the session lease follows the clock.
+    return this.context.state !== 'connected' || !this.context.session.hasLease || this.source.isBehind
   }
 
   /** @internal Waits for a quorum, loads the initial state and resolves with this view. Closes the view on failure. */

@@ -114,6 +114,20 @@ describe('a local cache that is kept up to date by watches', () => {
     })
   }
 
+  it('is stale after a long freeze, before any timer of its process has run', async () => {
+    await using ensemble = await open()
+    const coord = followerOf(ensemble.coords)
+    const other = ensemble.coords.find((item) => item !== coord) ?? assert.fail()
+    const limit = await ensemble.until(coord.cache('/limit'))
+    await ensemble.until(limit.set(1))
+    ensemble.pause(coord, 60_000)
+    await ensemble.until(other.setData('/limit', 2))
+    await ensemble.advance(59_900)
+    assert.deepEqual([limit.value, limit.stale], [1, true])
+    for (let ms = 0; limit.stale && ms < 10_000; ms++) await ensemble.advance(1)
+    assert.deepEqual([limit.value, limit.stale], [2, false])
+  })
+
   it('is marked stale when it loses read permission, and catches up when the permission is restored', async () => {
     await using ensemble = await open()
     const [a] = ensemble.coords
