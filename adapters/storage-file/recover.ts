@@ -90,6 +90,21 @@ async function readLog(files: Files, journals: readonly number[]): Promise<Omit<
   }
 }
 
+/** Returns the values of a damaged store, from the frames before the damage in the newest segment that has any. */
+export async function salvageValues(files: Files, { segments }: Listing): Promise<ReadonlyMap<string, Uint8Array>> {
+  const values = new Map<string, Uint8Array>()
+  for (const number of segments.toReversed()) {
+    await readNeeded(files, number, segments, (payload) => {
+      for (const [name, bytes] of decodeChange(payload).values) {
+        if (bytes === undefined) values.delete(name)
+        else values.set(name, bytes)
+      }
+    }).catch(() => {})
+    if (values.size > 0) break
+  }
+  return values
+}
+
 /** Reads the newest segment that contains a frame, skipping preallocated segments. */
 async function readNewest(files: Files, journals: readonly number[]): Promise<Contents> {
   const prepared: Segment[] = []
@@ -107,17 +122,22 @@ async function readNewest(files: Files, journals: readonly number[]): Promise<Co
   throw new StoreFault('no log segment contains a valid frame')
 }
 
-async function readNeeded(files: Files, number: number, journals: readonly number[]): Promise<Contents> {
+async function readNeeded(
+  files: Files,
+  number: number,
+  journals: readonly number[],
+  onFrame?: (payload: Buffer) => void,
+): Promise<Contents> {
   if (!journals.includes(number)) throw new StoreFault(`${segmentName(number)} is missing`)
   const reader = await SegmentReader.open(files, number)
   try {
-    return await readFrames(reader)
+    return await readFrames(reader, onFrame)
   } finally {
     await reader.close()
   }
 }
 
-async function readFrames(reader: SegmentReader): Promise<Contents> {
+async function readFrames(reader: SegmentReader, onFrame?: (payload: Buffer) => void): Promise<Contents> {
   const { segment, bytes, name } = reader
   const seed = seedOf(segment)
   let last: Frame | undefined
@@ -133,6 +153,7 @@ async function readFrames(reader: SegmentReader): Promise<Contents> {
     await reader.load(end)
     const payload = bytes.subarray(offset + frameHeaderBytes, end)
     if (crcOf(payload) !== header.payloadCrc) break
+    onFrame?.(payload)
     last = { header, offset }
     if (count % changesAtOnce === 0) await nextTurn()
     lastEnd = end

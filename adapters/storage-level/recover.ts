@@ -72,7 +72,7 @@ export async function recover(db: Level): Promise<Recovered> {
   return { state, ledger }
 }
 
-async function readValues(db: Level, ledger: Ledger): Promise<Map<string, Uint8Array>> {
+export async function readValues(db: Level, ledger: Ledger = emptyLedger()): Promise<Map<string, Uint8Array>> {
   const values = new Map<string, Uint8Array>()
   for (const { key, frame } of await readRange(db, valuePrefix, 'value')) {
     const name = key.slice(valuePrefix.length)

@@ -54,6 +54,8 @@ export class MemberAdapters {
     }
     const readBack = storage.readBack?.bind(storage)
     if (readBack) view.readBack = (take) => use.call(() => readBack(take))
+    const salvageValues = storage.salvageValues?.bind(storage)
+    if (salvageValues) view.salvageValues = () => use.call(salvageValues)
     if (storage.measureSpace) view.measureSpace = async () => (use.isOver ? undefined : storage.measureSpace?.())
     if (storage.reclaimSpace) view.reclaimSpace = async () => (use.isOver ? undefined : storage.reclaimSpace?.())
     return view
