@@ -13,8 +13,10 @@ import { dirname, join } from 'node:path'
 import { pages, root, textOf } from '../repo/docs/pages.ts'
 import { EmptyFolder } from '../repo/docs/pasted.ts'
 import {
+  addressAt,
   documentedOutput,
   ended,
+  ensembleAt,
   homeAt,
   readmePrograms,
   runTogether,
@@ -108,13 +110,14 @@ describe('the documentation', () => {
     await using children = new Children()
     const { code, ports } = await withFreePorts(readmePrograms.at(-1)?.code ?? '', 3)
     const file = empty.paste('readme-restart', code)
-    const COORD_PEERS = ports.map((port) => `ws://127.0.0.1:${port}`).join()
     const tool = await built('adapters/cli/main.ts')
     const cli = async (...words: string[]): Promise<string> =>
-      (await ended(start([tool, ...words], root, { COORD_PEERS }))).output
+      (await ended(start([tool, ...words], root, ensembleAt(ports)))).output
     const startAll = async (cwd: string): Promise<ChildProcess[]> => {
       const members = ports.map((port) =>
-        children.add(start([file, `m${port}`, `${port}`], cwd, homeAt(dirname(file)))),
+        children.add(
+          start([file, `m${port}`, addressAt(port)], cwd, { ...homeAt(dirname(file)), ...ensembleAt(ports) }),
+        ),
       )
       const outputs = members.map((member) => outputOf(member))
       await until('all have joined', () => outputs.every((output) => output().includes('has joined')), 40_000)

@@ -41,13 +41,21 @@ export const withoutSlowJoinWarning = (output: string): string =>
 /** The variables that make `folder` the home directory, in which the README's programs keep their data. */
 export const homeAt = (folder: string): Record<string, string> => ({ HOME: folder, USERPROFILE: folder })
 
+export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
+
+/** The variables that the README sets on every machine. */
+export const ensembleAt = (ports: readonly number[]): Record<string, string> => ({
+  COORD_PEERS: ports.map(addressAt).join(),
+  COORD_SECRET: 'of the test of the docs',
+})
+
 export async function withFreePorts(code: string, processes: number): Promise<TogetherProgram> {
   const ports = await freePorts(processes)
   return { code: code.replaceAll(/\b740([1-9])\b/g, (port, index) => `${ports[index - 1] ?? port}`), ports }
 }
 
 /**
- * Runs the README's singleton job in several processes of an ensemble, as `node PROGRAM NAME PORT`. Checks that all
+ * Runs the README's singleton job in several processes of an ensemble, as `node PROGRAM NAME ADDRESS`. Checks that all
  * processes join, exactly one is sending emails, and another takes over when the sender is killed. A process identifies
  * itself by its name or pid.
  */
@@ -60,10 +68,10 @@ export async function runTogether(
   const members = new Map(
     ports.map((port, index) => {
       const NAME = `member-${index + 1}`
-      const member = start([NAME, `${port}`], {
+      const member = start([NAME, addressAt(port)], {
         NAME,
         ...homeAt(folder.path),
-        COORD_SECRET: 'of the test of the docs',
+        ...ensembleAt(ports),
       })
       member.stdout?.on('data', (data) => said.push(...`${data}`.trim().split('\n')))
       return [program.includes('process.pid') ? `${member.pid}` : NAME, { member, end: ended(member) }] as const
