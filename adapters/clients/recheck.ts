@@ -30,10 +30,12 @@ export function recheckGrant(clock: Clock, grant: Grant, { grantNow, revoke }: R
   const check = async (): Promise<void> => {
     const isGranted = await isStillGranted()
     if (timer === undefined) return
-    if (isGranted) timer = clock.setTimer(recheckMs, check)
+    if (isGranted) timer = schedule()
     else revoke()
   }
-  let timer: Timer | undefined = clock.setTimer(recheckMs, check)
+  // The check never rejects.
+  const schedule = (): Timer => clock.setTimer(recheckMs, () => void check())
+  let timer: Timer | undefined = schedule()
   return () => {
     timer?.cancel()
     timer = undefined

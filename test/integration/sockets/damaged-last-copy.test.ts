@@ -11,8 +11,8 @@ import { folderFor } from '../../support/temp-folder.ts'
 const order = 'the only copy of an order'
 
 interface Kind {
-  open(directory: string): string | ClassicLevel
-  damage(directory: string): Promise<void>
+  readonly open: (directory: string) => string | ClassicLevel
+  readonly damage: (directory: string) => Promise<void>
 }
 
 const kinds: Record<string, Kind> = {

@@ -15,7 +15,7 @@ describe('the grant of a connected client', () => {
     const { clock } = coord.hosting
     const setTimer = clock.setTimer.bind(clock)
     // Shortens the minute between two checks.
-    clock.setTimer = (ms, act) => setTimer(act.name === 'check' ? 20 : ms, act)
+    clock.setTimer = (ms, act) => setTimer(ms === 60_000 && new Error().stack?.includes('recheck') ? 20 : ms, act)
     const grants = new Map<string | undefined, ClientGrant>([['first', { access: 'write' }]])
     const authenticate = mock.fn((_: unknown, token: string | undefined) => grants.get(token))
     const { address } = await serveClients(coord, { port: 0, authenticate })
