@@ -7,63 +7,53 @@ import { inSlices } from '../api/events/slices.ts'
 import { isObject } from '../api/options/checks.ts'
 import type { Clock } from '../ports/clock.ts'
 
-/** Builds the output for each kind of JSON element: a single value, an array or an object. */
-interface Form<T> {
-  entry(value: unknown): T
-  list(entries: readonly T[]): T
-  record(entries: readonly (readonly [key: string, entry: T])[]): T
-}
+/** Whether a value has fields that are converted one by one, because they may be long lists. */
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  isObject(value) && !Array.isArray(value) && !('toJSON' in value)
 
-async function formed<T>(clock: Clock, value: unknown, form: Form<T>): Promise<T> {
-  if (Array.isArray(value)) {
-    const entries: T[] = []
-    await inSlices(clock, value, (item) => entries.push(form.entry(item)))
-    return form.list(entries)
-  }
-  if (!isObject(value) || 'toJSON' in value) return form.entry(value)
-  const entries: (readonly [string, T])[] = []
-  for (const [key, entry] of Object.entries(value))
-    if (entry !== undefined)
-      entries.push([key, Array.isArray(entry) ? await formed(clock, entry, form) : form.entry(entry)])
-  return form.record(entries)
-}
+const fieldsOf = (record: object): [string, unknown][] =>
+  Object.entries(record).filter(([, item]) => item !== undefined)
 
-const copies: Form<unknown> = {
-  entry: (value) => (value === undefined ? undefined : JSON.parse(JSON.stringify(value))),
-  list: (entries) => entries,
-  record: (entries) => Object.fromEntries(entries),
-}
+const copyOf = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(JSON.stringify(value)))
 
 /** Returns a deep copy of `value` that contains only JSON data. */
-export function plain(clock: Clock, value: unknown): Promise<unknown> {
-  return formed(clock, value, copies)
+export async function plain(clock: Clock, value: unknown): Promise<unknown> {
+  const entries: unknown[] = []
+  if (Array.isArray(value)) {
+    await inSlices(clock, value, (item) => entries.push(copyOf(item)))
+    return entries
+  }
+  if (!isRecord(value)) return copyOf(value)
+  for (const [key, item] of fieldsOf(value))
+    entries.push([key, Array.isArray(item) ? await plain(clock, item) : copyOf(item)])
+  return Object.fromEntries(entries as [string, unknown][])
 }
 
-/** JSON text as UTF-8 chunks, so that no single turn of the event loop has to build or encode a long string. */
-type Pieces = readonly Uint8Array[]
-
-const encoder = new TextEncoder()
-const [comma, colon] = [encoder.encode(','), encoder.encode(':')]
-
-const jsonBytesOf = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value) ?? 'null')
-
-const enclosed = (brackets: string, entries: readonly Pieces[]): Pieces => [
-  encoder.encode(brackets[0]),
-  ...entries.flatMap((entry, index) => (index === 0 ? entry : [comma, ...entry])),
-  encoder.encode(brackets[1]),
-]
-
-const texts: Form<Pieces> = {
-  entry: (value) => [jsonBytesOf(value)],
-  list: (entries) => enclosed('[]', entries),
-  record: (entries) =>
-    enclosed(
-      '{}',
-      entries.map(([key, entry]) => [jsonBytesOf(key), colon, ...entry]),
-    ),
-}
+/** The length from which text is encoded, so that no single turn of the event loop has to encode a long string. */
+const chunkLength = 0x1_0000
 
 /** Encodes `value` as UTF-8 JSON text. */
 export async function jsonOf(clock: Clock, value: unknown): Promise<Uint8Array> {
-  return Buffer.concat(await formed(clock, value, texts))
+  const chunks: Uint8Array[] = []
+  let text = ''
+  const add = (before: string, item: unknown): void => {
+    text += before + (JSON.stringify(item) ?? 'null')
+    if (text.length < chunkLength) return
+    chunks.push(Buffer.from(text))
+    text = ''
+  }
+  const addField = async (item: unknown): Promise<void> => {
+    if (!Array.isArray(item) || item.length === 0) return add('', item)
+    let count = 0
+    await inSlices(clock, item, (entry) => add(count++ === 0 ? '[' : ',', entry))
+    text += ']'
+  }
+  const fields = isRecord(value) ? fieldsOf(value) : []
+  for (const [index, [key, item]] of fields.entries()) {
+    text += `${index === 0 ? '{' : ','}${JSON.stringify(key)}:`
+    await addField(item)
+  }
+  if (fields.length > 0) text += '}'
+  else await addField(value)
+  return Buffer.concat([...chunks, Buffer.from(text)])
 }
