@@ -36,6 +36,8 @@ const costs: Readonly<Record<string, readonly [commits: number, roundTrips: numb
   'queue.take': [1, 2, (c) => c.queue('/queue').take()],
   'priorityQueue.take': [1, 2, (c) => c.priorityQueue('/urgent').take()],
   'jobs.submit': [1, 1, (c) => c.jobs('idle').submit(1)],
+  'jobs.counts': [0, 1, (c) => c.jobs('idle').counts()],
+  'job.cancel': [1, 1, (c, id) => c.jobs('idle').job(id).cancel()],
 }
 
 /** Returns the duration of each row's second call, in round trips. */
@@ -150,6 +152,6 @@ describe('a call on many items waits for few round trips @slow', () => {
       await Promise.all(names.map((name) => client.jobs(name).submit(1)))
       return async () => assert.equal((await allJobs(client.recipeContext())).length, names.length)
     }
-    assert.equal(await roundTripsOf(prepare, 10), 27)
+    assert.equal(await roundTripsOf(prepare, 10), 22)
   })
 })

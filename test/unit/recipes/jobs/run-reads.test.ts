@@ -1,0 +1,74 @@
+/** A run must not read nodes whose content it already knows. On a socket, each such read costs a round trip. */
+import assert from 'node:assert/strict'
+import { mock } from 'node:test'
+import type { Coord } from '../../../../lib/index.ts'
+import { createTestEnsemble } from '../../../../lib/testing/index.ts'
+
+/** Returns a function that lists the paths matching `pattern` that the coord has read since this call. */
+function watchReads(coord: Coord<unknown>, pattern: RegExp): () => readonly string[] {
+  const { session } = coord.recipeContext()
+  const methods = [mock.method(session, 'getData'), mock.method(session, 'exists')]
+  return () =>
+    methods
+      .flatMap((method) => method.mock.calls.map((call) => `${call.arguments[0]}`))
+      .filter((path) => pattern.test(path))
+}
+
+describe('the reads of a run', () => {
+  afterEach(() => mock.restoreAll())
+
+  it('do not include the assignment when a job reports its progress', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const mails = coord.jobs('mails')
+    await ensemble.until(
+      mails.work(async (_, run) => {
+        for (const percent of [10, 50, 90]) await run.report(percent)
+        await ensemble.sleep(60_000)
+      }),
+    )
+    const reads = watchReads(coord, /\/inbox\/.+\/ann$/)
+    const job = await ensemble.until(mails.submit(1, { id: 'ann' }))
+    await ensemble.advance(1000)
+    assert.deepEqual(reads(), [])
+    assert.equal((await ensemble.until(job.status()))?.report, 90)
+  })
+
+  it('let a report keep the fields that others have added to the assignment', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const mails = coord.jobs('mails')
+    await ensemble.until(
+      mails.work(async (_, run) => {
+        await run.report(1)
+        await coord.setData(run.path, { ...Object((await coord.getData(run.path)).data), added: true })
+        await run.report(2)
+        await run.report(3)
+        const { added, report } = Object((await coord.getData(run.path)).data)
+        return [added, report]
+      }),
+    )
+    const job = await ensemble.until(mails.submit(1))
+    assert.deepEqual(await ensemble.until(job.result()), [true, 3])
+  })
+
+  for (const [reports, expected] of [
+    [0, 0],
+    [5, 2],
+  ] as const)
+    it(`look for the report of a task ${expected} times if it reports ${reports} times`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+      const [coord] = ensemble.coords
+      const tasks = coord.workers('/imports')
+      await ensemble.until(
+        tasks.work(async (_, run) => {
+          for (let count = 0; count < reports; count += 1) await run.report(count)
+        }),
+      )
+      const reads = watchReads(coord, /\/report$/)
+      await ensemble.until(tasks.submit(1))
+      await ensemble.advance(1000)
+      assert.equal(reads().length, expected)
+      assert.deepEqual((await ensemble.until(tasks.status())).tasks, [])
+    })
+})
