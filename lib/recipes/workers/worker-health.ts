@@ -23,13 +23,18 @@ const trialMs = { any: 1000, ofLastAttempt: 60_000 } as const
 /** The delay of a returned retry if a healthy worker has room, and its shortest delay otherwise. */
 const delayMs = { ifFree: 250, ifBusy: 1000 } as const
 
-/** The state of the other workers. `failing` means that none of them is healthy. */
-type Peers = 'free' | 'busy' | 'failing'
+/** Another worker that has no mark, and is not draining. */
+interface HealthyPeer {
+  readonly id: string
+  readonly hasRoom: boolean
+}
 
 export interface Retry {
   readonly isLastAttempt: boolean
   /** For how long the work has been failing, at most. */
   readonly ageMs: number
+  /** The ids of the workers that are known to have failed the work. */
+  readonly failedOn: readonly string[]
 }
 
 export class WorkerHealth {
@@ -38,7 +43,7 @@ export class WorkerHealth {
   #failures = 0
   /** The path of the inbox that has the mark. The worker gets a new inbox with each session. */
   #marked: string | undefined
-  #peers: { readonly readAt: number; readonly state: Promise<Peers> } | undefined
+  #peers: { readonly readAt: number; readonly healthy: Promise<readonly HealthyPeer[]> } | undefined
   /** Whether the other workers were failing too, when this one last checked. */
   #isExcused = false
   /** Set while the worker returns retries. */
@@ -68,18 +73,20 @@ export class WorkerHealth {
   }
 
   /** Resolves with the delay of a retry that the worker must return, or with undefined if it may run. Never rejects. */
-  async delayOf(session: RecipeSession, inbox: string, { isLastAttempt, ageMs }: Retry): Promise<number | undefined> {
+  async delayOf(session: RecipeSession, inbox: string, retry: Retry): Promise<number | undefined> {
+    const { isLastAttempt, ageMs, failedOn } = retry
     const now = this.#context.clock.now()
     if (this.#peers === undefined || now - this.#peers.readAt >= peersKeptMs)
-      this.#peers = { readAt: now, state: this.#readPeers(session, nameOf(inbox)).catch(() => 'failing') }
-    const peers = await this.#peers.state
-    if (peers === 'failing') {
+      this.#peers = { readAt: now, healthy: this.#readPeers(session, nameOf(inbox)).catch(() => []) }
+    const healthy = await this.#peers.healthy
+    if (healthy.length === 0) {
       this.#isExcused = this.isSuspect
       return undefined
     }
     // Another worker has recovered from a shared outage, so this one has probably recovered too.
     if (this.#isExcused) this.#clear()
-    if (!this.isSuspect) return undefined
+    const untried = healthy.filter(({ id }) => !failedOn.includes(id))
+    if (!this.isSuspect || untried.length === 0) return undefined
     this.#suspicion ??= { since: now, triedAt: now }
     // The other workers may be stuck, and there may be no new work. The trials become rarer as the failures go on. A
     // last attempt must wait longer, so that it is risked only if no other retry has come along.
@@ -90,7 +97,7 @@ export class WorkerHealth {
       this.#suspicion.triedAt = now
       return undefined
     }
-    if (peers === 'free') return delayMs.ifFree
+    if (untried.some(({ hasRoom }) => hasRoom)) return delayMs.ifFree
     // The delay grows like a backoff, so that a backlog of retries does not keep this worker from new work.
     return Math.min(Math.max(delayMs.ifBusy, Math.min(ageMs, now - since) / 2), backoffMaxMs)
   }
@@ -108,7 +115,7 @@ export class WorkerHealth {
     this.#suspicion = undefined
   }
 
-  async #readPeers(session: RecipeSession, own: string): Promise<Peers> {
+  async #readPeers(session: RecipeSession, own: string): Promise<readonly HealthyPeer[]> {
     const { workers, inbox } = this.#paths
     const ids = await listChildren(session, workers)
     const [registrations, inboxes] = await Promise.all([
@@ -118,11 +125,10 @@ export class WorkerHealth {
     const unmarked = inboxes.filter(({ data }) => data?.[0] !== failing[0])
     const loads = new Map(unmarked.map(({ name, stat }) => [name, stat.numChildren]))
     // If an ACL or a quota rejects the marks, workers that all fail would wait for each other.
-    if (loads.has(own)) return 'failing'
-    const haveRoom = registrations.flatMap(({ name, data, stat }) => {
+    if (loads.has(own)) return []
+    return registrations.flatMap(({ name, data, stat }) => {
       const [load, { capacity, isDraining }] = [loads.get(name), workerOf(data, stat)]
-      return load === undefined || isDraining ? [] : [load < capacity]
+      return load === undefined || isDraining ? [] : [{ id: name, hasRoom: load < capacity }]
     })
-    return haveRoom.length === 0 ? 'failing' : haveRoom.includes(true) ? 'free' : 'busy'
   }
 }

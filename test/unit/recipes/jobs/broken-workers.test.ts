@@ -163,6 +163,15 @@ describe('a retry that a failing worker has left to the others', () => {
     await queue.untilEnded(30, 4250)
   })
 
+  it("takes no turn of the queue's rate if the healthy worker has failed the job too @slow", async () => {
+    // In a quiet queue, one worker gets all new jobs, and the other only the retries of the bad ones.
+    await using queue = await open(kinds['jobs'] as Kind, 2, 2, (_, value) => value % 2 === 0)
+    const jobs = queue.ensemble.coords[0].jobs('mails')
+    await queue.ensemble.until(jobs.setLimits({ rate: { limit: 1, perMs: 500 } }))
+    await queue.submit(80)
+    await queue.untilEnded(80, 61_000)
+  })
+
   it("runs with the policy 'sticky', which never moves a retry @slow", async () => {
     const sticky: Kind = (coord, attempts) => {
       const workers = coord.workers<number>('/mails', { attempts, policy: 'sticky' })
