@@ -46,18 +46,47 @@ describe('a mistake that compiles', () => {
     }
   })
 
-  it('an asynchronous parse warns when a cache or submit has accepted an invalid value', async () => {
+  const notSynchronous = { name: 'TypeError', message: /parse must be synchronous/ }
+
+  it('an async function as parse is a TypeError', async () => {
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
     const [coord] = ensemble.coords
-    await ensemble.until(coord.cache('/limit', { parse }))
+    await assert.rejects(coord.cache('/limit', { parse }), notSynchronous)
+    await assert.rejects(coord.treeCache('/limits', { parse }), notSynchronous)
+    assert.throws(() => coord.jobs('sums', { parse }), notSynchronous)
+  })
+
+  it('a parse function that returns a promise accepts no value, and causes no unhandled rejection', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const options = { parse: (value: unknown): unknown => parse(value) }
+    const limit = await ensemble.until(coord.cache('/limit', { ...options, default: 5 }))
+    await assert.rejects(limit.set('ten'), notSynchronous)
     await ensemble.until(coord.create('/limit', 'ten'))
-    await ensemble.until(coord.jobs('sums', { parse }).submit('ten' as never))
-    assert.deepEqual(
-      takeWarnings('COORD_WARN_INVALID_VALUE'),
-      ['/limit', '/jobs/sums'].map(
-        (path) => `${path} accepted an invalid value, because parse must be synchronous: TypeError: not a number`,
-      ),
-    )
+    assert.equal(limit.value, 5)
+    assert.match(takeWarnings('COORD_WARN_INVALID_VALUE').join(), notSynchronous.message)
+
+    const sums = coord.jobs('sums', options)
+    await assert.rejects(sums.submit('ten'), notSynchronous)
+    const job = await ensemble.until(coord.jobs('sums').submit('ten'))
+    await ensemble.until(sums.work(nothing, { attempts: 1 }))
+    await assert.rejects(ensemble.until(job.result()), notSynchronous.message)
+  })
+
+  it('a value that the cache would ignore is not written', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const options = { parse: (value: unknown) => (typeof value === 'number' ? value : assert.fail('not a number')) }
+    const [limit, limits] = [await coord.cache('/limit', options), await coord.treeCache('/limits', options)]
+    await limit.set(1)
+    await assert.rejects(limit.set('ten'), /not a number/)
+    await assert.rejects(limit.set({ toJSON: () => 'ten' }), /not a number/)
+    await assert.rejects(limit.rollOut('ten', { percent: 100 }), /not a number/)
+    await assert.rejects(limits.publish({ a: 1, b: 'ten' }), /not a number/)
+    await assert.rejects(limits.rollOut({ b: 'ten' }, { percent: 100 }), /not a number/)
+    assert.deepEqual([(await coord.getData('/limit')).data, limit.error, limits.size], [1, undefined, 0])
+    await limit.set(undefined)
+    assert.equal(limit.value, undefined)
   })
 
   it('a query builder that parse returns is not run', async () => {
@@ -67,16 +96,5 @@ describe('a mistake that compiles', () => {
     const query = new Proxy({}, { get: (_, key) => (key === 'then' ? run : undefined) })
     await ensemble.until(coord.jobs('sums', { parse: () => query }).submit(1))
     assert.equal(run.mock.callCount(), 0)
-  })
-
-  it('an asynchronous parse fails a job that awaits it, without a warning or an unhandled rejection', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
-    const [coord] = ensemble.coords
-    const job = await ensemble.until(coord.jobs('sums').submit('ten'))
-    const sums = coord.jobs('sums', { parse })
-    assert.equal((await ensemble.until(sums.list('waiting'))).length, 1)
-    await ensemble.until(sums.work((parsed) => ensemble.sleep(100).then(() => parsed), { attempts: 1 }))
-    await assert.rejects(ensemble.until(job.result()), /not a number/)
-    assert.deepEqual(takeWarnings('COORD_WARN_INVALID_VALUE'), [])
   })
 })

@@ -259,7 +259,8 @@ export function configurationCases(open: OpenStage): void {
       tree.on('invalid', (key) => invalid.push(key))
       await tree.publish({ good: 1, bad: 1 })
       await stage.within(0, () => assert.equal(tree.size, 2))
-      await tree.publish({ good: 2, bad: 'x' })
+      await using unchecked = await stage.clients[0].treeCache('/config')
+      await unchecked.publish({ good: 2, bad: 'x' })
       await stage.within(10, () => assert.deepEqual(invalid, ['bad']))
       assert.deepEqual(tree.entries(), [
         ['bad', 1],
