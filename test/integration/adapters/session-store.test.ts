@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { type SessionStore, sessionStore } from '../../../adapters/session-store/index.ts'
+import { Znodes } from '../../../lib/api/znodes.ts'
 import type { WatchEvent } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
 import { testWith } from '../../support/with-fixture.ts'
@@ -104,6 +106,38 @@ describe('the web session store', () => {
     await ensemble.advance(hour / 2)
     assert.equal((await ensemble.until(get(store, 'longer')))?.user, 'ann')
     for (const id of ['shorter', 'unknown']) assert.equal(await ensemble.until(get(store, id)), undefined)
+  })
+
+  test('reads a session only once in a request that renews it', async (ensemble) => {
+    const [a] = ensemble.coords
+    const store = sessionStore(a)
+    await ensemble.until(call(store, 'set', '1', sessionAt(0, { user: 'ann' })))
+    await ensemble.advance(2000)
+    const { mock: reads } = mock.method(Znodes.prototype, 'getData')
+    try {
+      await ensemble.until(call(store, 'touch', '1', (await ensemble.until(get(store, '1'))) as Session))
+      assert.equal(reads.callCount(), 1)
+    } finally {
+      reads.restore()
+    }
+    assert.equal((await a.getData(`/sessions/${(await a.getChildren('/sessions')).children[0]}`)).stat.version, 1)
+  })
+
+  test('sees the changes that another store makes between the load and the save of a session', async (ensemble) => {
+    const [a] = ensemble.coords
+    const [store, other] = [sessionStore(a), sessionStore(a)]
+    const during = async (change: () => Promise<void>, method: 'set' | 'touch'): Promise<string | undefined> => {
+      await ensemble.advance(2000)
+      const session = (await ensemble.until(get(store, '1'))) as Session
+      await ensemble.until(change())
+      await ensemble.until(call(store, method, '1', session))
+      return (await ensemble.until(get(other, '1')))?.user
+    }
+    const setUser = (user: string) => () => call(other, 'set', '1', sessionAt(0, { user }))
+    await ensemble.until(setUser('ann')())
+    assert.equal(await during(setUser('bob'), 'touch'), 'bob')
+    assert.equal(await during(setUser('eve'), 'set'), 'bob')
+    assert.equal(await during(() => destroy(other, '1'), 'set'), undefined)
   })
 
   it('does not recreate a destroyed session when an in-flight request in another process saves it', async () => {
