@@ -56,7 +56,7 @@ export class StreamConnection implements Connection {
 
   send(frame: Uint8Array, written?: () => void): void {
     if (this.#reason !== undefined || !this.#socket.writable) return
-    const head = new Uint8Array(headBytes)
+    const head = Buffer.allocUnsafe(headBytes)
     setUint32(head, 0, frame.length)
     corkForTurn(this.#socket)
     this.#socket.write(head)

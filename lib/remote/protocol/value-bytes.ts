@@ -35,8 +35,6 @@ const bufferBytesMax = 0x1_0000
  * buffer, which saves a copy.
  */
 const smallBytesMax = 0x4000
-/** A decoded byte string is a view of the message if the buffer that it keeps alive is at most this many times larger. */
-const retainedFactorMax = 8
 
 /** The encoder's scratch buffer. When it is full, its contents are moved to `parts`. */
 let buffer = new Uint8Array(firstBytes)
@@ -275,6 +273,8 @@ export class ValueReader {
   protected readonly view: DataView
   /** The offset of the next unread byte. */
   protected at = 0
+  /** A large byte string is a view of the message, if that keeps at most this many times its size in memory. */
+  protected readonly retainedFactorMax: number = 16
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
@@ -396,7 +396,7 @@ export class ValueReader {
     const at = this.take(length)
     if (length > shortText) {
       const part = new Uint8Array(this.view.buffer, this.view.byteOffset + at, length)
-      return length > smallBytesMax && part.buffer.byteLength <= length * retainedFactorMax ? part : copyOf(part)
+      return length > smallBytesMax && part.buffer.byteLength <= length * this.retainedFactorMax ? part : copyOf(part)
     }
     const copy = new Uint8Array(length)
     for (let index = 0; index < length; index += 1) copy[index] = this.bytes[at + index] as number

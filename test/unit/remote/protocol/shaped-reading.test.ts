@@ -47,6 +47,15 @@ describe('schema-driven message decoding @slow', () => {
     assert.ok(inSteps(valueToBytes(frames[1])).steps > 10)
   })
 
+  it('copies a value that would keep much of the padding of its message in memory', () => {
+    const call = { ...write, operation: { type: 'setData', path: '/', data: new Uint8Array(100_000), version: -1 } }
+    const shares = [0, 400_000].map((padding) => {
+      const bytes = valueToBytes(frame([call], { padding: new Uint8Array(padding) }))
+      return (inSteps(bytes).value as { calls: [typeof call] }).calls[0].operation.data.buffer === bytes.buffer
+    })
+    assert.deepEqual(shares, [true, false])
+  })
+
   it('drops unknown fields at any depth', () => {
     const deep = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
     const strange = { later: [{ a: [1n, deep] }, null], ['x'.repeat(100)]: 1, constructor: 2, ü: 3 }

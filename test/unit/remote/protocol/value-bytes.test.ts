@@ -30,7 +30,7 @@ describe('the CBOR value codec', () => {
   })
 
   it('decodes large bytes without a copy, unless they would keep a much larger message alive', () => {
-    const encoded = valueToBytes([new Uint8Array(200_000), new Uint8Array(20_000)])
+    const encoded = valueToBytes([new Uint8Array(400_000), new Uint8Array(20_000)])
     const shares = (valueFromBytes(encoded) as Uint8Array[]).map(({ buffer }) => buffer === encoded.buffer)
     assert.deepEqual(shares, [true, false])
   })

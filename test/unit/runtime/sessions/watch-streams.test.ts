@@ -8,6 +8,7 @@ import type { Operation, TreeChange } from '../../../../lib/core/tree/operation.
 import { parentOf } from '../../../../lib/core/tree/path.ts'
 import type { StreamEvent } from '../../../../lib/ports/session-link.ts'
 import { ChangeWindow, type WindowLimits } from '../../../../lib/runtime/sessions/change-window.ts'
+import { readsPerTurn } from '../../../../lib/runtime/sessions/read-scheduler.ts'
 import { StreamProgress } from '../../../../lib/runtime/sessions/stream-progress.ts'
 import { WatchStreams } from '../../../../lib/runtime/sessions/watch-streams.ts'
 import { bytes, create, Fixture, remove, setData } from '../../core/tree/fixture.ts'
@@ -346,6 +347,37 @@ describe('watch stream buffering', () => {
     for (const path of ['/a', '/b']) fixture.create(path)
     return { fixture, streams, write, open }
   }
+
+  it('copies buffered data for each local consumer, and shares it among remote consumers', () => {
+    const { fixture, streams, write } = setUp(window)
+    const request = { path: '/a', recursive: false, includeData: true, from: fixture.state.lastZxid }
+    const received: (Uint8Array | undefined)[] = []
+    const deliver = (events: readonly StreamEvent[]): void => {
+      for (const event of events) if ('data' in event) received.push(event.data)
+    }
+    for (const isRemote of [true, true, false, false])
+      streams.open(request, { identities: [], isRemote, deliver, onCaughtUp: () => {} }).pump()
+    write('/a', 1, 5000)
+    fixture.write(setData('/a', 'y'.repeat(5000)))
+    assert.deepEqual(received, Array(4).fill(bytes('x'.repeat(5000))))
+    assert.equal(new Set(received).size, 3)
+  })
+
+  it('charges a short batch so few reads that one turn serves dozens of streams', () => {
+    const fixture = new Fixture()
+    let reads = 0
+    const charge = (_: unknown, count: number): boolean => {
+      reads += count
+      return true
+    }
+    const streams = new WatchStreams(fixture, charge, { window, streamBuffer: window }, new StreamProgress({} as never))
+    fixture.create('/a')
+    const request = { path: '/a', recursive: false, includeData: true, from: fixture.state.lastZxid }
+    streams.open(request, { identities: [], deliver: () => {}, onCaughtUp: () => {} }).pump()
+    const { stamp, changes } = fixture.write(setData('/a', 'x'))
+    streams.onChanged(stamp.zxid, changes)
+    assert.ok(reads > 0 && reads < readsPerTurn / 50, `${reads} reads`)
+  })
 
   const changed = (count: number): string[] => Array<string>(count).fill('changed')
 
