@@ -11,6 +11,7 @@ import { TargetAccess, type WritePermission } from './copy-access.ts'
 import { isOtherQuota, quotasIn } from './copy-quotas.ts'
 import { type Deletion, deleteChildren } from './delete-tree.ts'
 import { changeData, nextNumberOf, raiseNextNumber, versionStepsMax } from './node-counters.ts'
+import { isConflict, SharedWrites } from './shared-writes.ts'
 import {
   isEphemeral,
   isReservedChild,
@@ -141,6 +142,7 @@ class TreeCopy {
     quotas: 0,
   }
   readonly #options: CopyOptions
+  readonly #writes: SharedWrites
   /** By target node: the value to which its sequence counter must be raised, less the children that a dry run omits. */
   readonly #numbers = new Map<string, number>()
   /** The nodes that had no children at the target, so that their children need not be read there. */
@@ -155,6 +157,7 @@ class TreeCopy {
 
   constructor(options: CopyOptions, access: TargetAccess | undefined) {
     this.#options = options
+    this.#writes = new SharedWrites(options.to)
     this.#access = access
   }
 
@@ -245,8 +248,7 @@ class TreeCopy {
       if (node.children.length > 0) await this.#options.beforeChildren?.(path, target)
       return outcome
     } catch (error) {
-      const isConflict = hasCode(error, 'COORD_NODE_EXISTS', 'COORD_NO_NODE', 'COORD_BAD_VERSION', 'COORD_NOT_EMPTY')
-      if (!isConflict || attempt === attemptsMax) throw error
+      if (!isConflict(error) || attempt === attemptsMax) throw error
       // The target may have deleted the parent as an empty container or an expired node.
       if (hasCode(error, 'COORD_NO_NODE') && node.parent !== undefined)
         await this.#writeThroughConflicts(await this.#plan(node.parent))
@@ -260,8 +262,10 @@ class TreeCopy {
     const aclToSet = (): readonly AclEntry[] => this.#access?.temporaryAcl(target, source.acl) ?? source.acl
     if (there !== undefined && treatment !== 'replace') {
       if (!areSame(source.acl, there.acl)) await to.setAcl(target, aclToSet())
+      const writes = writesBetween(source, there)
       if (treatment === 'copyIfUnchanged') await to.setData(target, data, { version: there.stat.version })
-      else await changeData(to, target, data, writesBetween(source, there))
+      else if (writes === 1) await this.#writes.write({ type: 'setData', path: target, data })
+      else await changeData(to, target, data, writes)
       return
     }
     // Create the missing ancestors of the target root separately. They are not part of the copied tree, so they must
@@ -269,14 +273,13 @@ class TreeCopy {
     if (node.path === '' && parentOf(target) !== '/' && (await to.exists(parentOf(target))) === undefined)
       await to.create(parentOf(target), undefined, { parents: true }).catch(ignoring('COORD_NODE_EXISTS'))
     const options = { acl: source.storedAcl ?? aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
+    const create = { type: 'create', path: target, data, ...options } as const
     // A recipe's session marks its containers, so that they stay once the application gives them a value or an ACL.
     const creator = kind.isRecipeParent === true ? to.recipeContext().session : to
-    if (there === undefined) await creator.create(target, data, options)
-    else
-      await creator.multi([
-        { type: 'delete', path: target, version: there.stat.version },
-        { type: 'create', path: target, data, ...options },
-      ])
+    if (there !== undefined)
+      await creator.multi([{ type: 'delete', path: target, version: there.stat.version }, create])
+    else if (creator === to) await this.#writes.write(create)
+    else await creator.create(target, data, options)
     const steps = versionSteps(source.stat, { version: 0 })
     if (steps > 0) await changeData(to, target, data, steps)
   }
@@ -294,7 +297,7 @@ class TreeCopy {
       to,
       denied,
       mayDelete: async (target) => (await rules?.mayDelete(target)) ?? true,
-      remove: (target) => (isDry ? this.#require(target, 'd') : to.delete(target)),
+      remove: (target) => (isDry ? this.#require(target, 'd') : this.#writes.write({ type: 'delete', path: target })),
     }
     for (const root of await deleteChildren(deletion, path, others)) this.#count('deleted', root)
   }

@@ -4,6 +4,7 @@
  */
 import { hasCode, ignoring } from '../../lib/base/errors.ts'
 import type { Client } from '../../lib/coord/client.ts'
+import type { Stat } from '../../lib/index.ts'
 import { isEphemeral, joined, nodesAtOnce } from './walk-tree.ts'
 
 export interface Deletion {
@@ -21,15 +22,17 @@ export async function deleteChildren(deletion: Deletion, parent: string, names: 
   const deleted: (readonly string[])[] = []
   for (let start = 0; start < names.length; start += nodesAtOnce) {
     const paths = names.slice(start, start + nodesAtOnce).map((name) => joined(parent, `/${name}`))
-    // Descend into one subtree at a time, so that the concurrency does not multiply with the depth.
-    const parents: string[] = []
-    const visit = async (path: string): Promise<void> => {
+    const visit = async (path: string): Promise<Stat | undefined> => {
       const stat = await readable(deletion, path, deletion.to.exists(path))
-      if (stat === undefined || isEphemeral(stat) || !(await deletion.mayDelete(path))) return
-      if (stat.numChildren > 0) parents.push(path)
-      else if (await isRemoved(deletion, path)) deleted.push([path])
+      return stat === undefined || isEphemeral(stat) || !(await deletion.mayDelete(path)) ? undefined : stat
     }
-    await Promise.all(paths.map(visit))
+    const stats = await Promise.all(paths.map(visit))
+    // Delete the leaves at once, so that they share a write.
+    const leaves = paths.filter((_, index) => stats[index]?.numChildren === 0)
+    const removals = await Promise.all(leaves.map((path) => isRemoved(deletion, path)))
+    deleted.push(leaves.filter((_, index) => removals[index]))
+    // Descend into one subtree at a time, so that the concurrency does not multiply with the depth.
+    const parents = paths.filter((_, index) => (stats[index]?.numChildren ?? 0) > 0)
     for (const path of parents) deleted.push(await deleteParent(deletion, path))
   }
   return deleted.flat()

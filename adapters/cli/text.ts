@@ -62,11 +62,17 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 export const plural = (count: number, singular: string, many: string = `${singular}s`): string =>
   `${count} ${count === 1 ? singular : many}`
 
+/** Formatting a date is slow, and many rows of a long table are from the same second. */
+let lastTime = { second: Number.NaN, text: '' }
+
 /** Formats a timestamp in UTC, such as `2026-03-29 22:32:00Z`. */
 export function timeText(at: number): string {
-  if (Number.isNaN(new Date(at).getTime())) return 'unknown'
-  const iso = new Date(at).toISOString()
-  return `${iso.slice(0, 10)} ${iso.slice(11, 19)}Z`
+  const second = Math.floor(at / 1000)
+  if (second !== lastTime.second) {
+    const iso: string | null = new Date(at).toJSON()
+    lastTime = { second, text: iso === null ? 'unknown' : `${iso.slice(0, 10)} ${iso.slice(11, 19)}Z` }
+  }
+  return lastTime.text
 }
 
 export function durationText(ms: number): string {

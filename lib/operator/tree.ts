@@ -1,5 +1,6 @@
 /** Reads nodes and pages of children for operators. */
 
+import { inSlices } from '../api/events/slices.ts'
 import { ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
 import { maskedAcl } from '../core/tree/acl.ts'
@@ -20,9 +21,15 @@ type TreeReads = Pick<Client<Uint8Array>, 'getData' | 'getMode' | 'getAcl' | 'ge
 export interface ChildrenPart extends Pick<PartOptions, 'limit'> {
   /** Returns only the children whose names sort after this name. */
   readonly after?: string | undefined
+  /** @internal Whether to include the first bytes of each value. */
+  readonly withHeads?: boolean | undefined
 }
 
 const childrenDefault = 1000
+/** Enough for a preview of one line. */
+const headBytes = 256
+/** A client can only read whole values, so it leaves out the heads of larger values, which would make a page slow. */
+const wholeBytesMax = 1024
 
 /**
  * Reads a node and its metadata. If `withData` is false, the value is omitted, because it may be large. If the
@@ -62,20 +69,52 @@ async function writerOf(operating: Operating, path: string, zxid: bigint): Promi
   return { session: formatSessionId(session), member, pid, address, by, reason }
 }
 
+/** Reads a page of children through a client. */
 export async function childrenAt(
   reads: TreeReads,
   path: string,
-  { after, limit = childrenDefault }: ChildrenPart = {},
+  { after, limit = childrenDefault, withHeads = false }: ChildrenPart = {},
 ): Promise<ChildList> {
   const { children: names, stat } = await reads.getChildren(path, { after, limit })
   const children = names.map(async (name): Promise<readonly ChildView[]> => {
     // The child may have been deleted since it was listed.
     const found = await reads.getMode(below(path, name)).catch(ignoring('COORD_NO_NODE'))
     if (found === undefined) return []
-    const { numChildren, dataLength, mtime } = found.stat
-    return [{ name, numChildren, dataLength, mode: found.mode, mtime }]
+    const { mode, stat: own } = found
+    if (!withHeads || own.dataLength > wholeBytesMax) return [childView(name, mode, own)]
+    if (own.dataLength === 0) return [childView(name, mode, own, { data: undefined })]
+    const value = await reads.getData(below(path, name)).catch(ignoring('COORD_NO_NODE', 'COORD_NO_AUTH'))
+    return value === undefined ? [] : [childView(name, mode, value.stat, value)]
   })
   return { path, total: stat.numChildren, children: (await Promise.all(children)).flat() }
+}
+
+/** Reads a page of children from the member's own replica, which needs no promise per child. */
+export async function localChildrenAt(
+  operating: Operating,
+  path: string,
+  { after, limit = childrenDefault, withHeads = false }: ChildrenPart = {},
+): Promise<ChildList> {
+  const { children: names, stat } = await localContext(operating).session.getChildren(path, { after, limit })
+  const children: ChildView[] = []
+  await inSlices(operating.clock, names, (name) => {
+    const node = operating.node(below(path, name))
+    if (node === undefined) return
+    const mode = node.mode === 'ttl' ? 'persistent-ttl' : node.mode
+    children.push(childView(name, mode, node.stat, withHeads ? node : undefined))
+  })
+  return { path, total: stat.numChildren, children }
+}
+
+function childView(
+  name: string,
+  mode: ChildView['mode'],
+  { numChildren, dataLength, mtime }: Stat,
+  value?: { readonly data: Uint8Array | undefined },
+): ChildView {
+  if (value === undefined) return { name, numChildren, dataLength, mode, mtime }
+  const head = Buffer.from(value.data?.subarray(0, headBytes) ?? []).toString('base64')
+  return { name, numChildren, dataLength, mode, mtime, head }
 }
 
 export function statOf({ czxid, mzxid, pzxid, ephemeralOwner, ...numbers }: Stat): StatView {

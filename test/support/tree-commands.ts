@@ -25,7 +25,12 @@ const commandOf =
       },
     }
     const lines: string[] = []
-    await run({ args: [root], flags, ensemble, print: (line: string) => lines.push(line) } as unknown as Invocation)
+    await run({
+      args: [root],
+      flags,
+      ensemble,
+      print: (text: string) => lines.push(...text.split('\n')),
+    } as unknown as Invocation)
     return lines
   }
 

@@ -7,7 +7,7 @@ import { UsageError } from '../exits.ts'
 import type { KeySummary, StoreSummary } from '../json-output.ts'
 import { safe, table, timeText } from '../text.ts'
 import { changeTimeoutMs, reasonIn } from './change.ts'
-import { childrenOf } from './tree.ts'
+import { pagesOf } from './tree.ts'
 
 export const keys: Run = (invocation) => {
   const [store, , key] = invocation.args
@@ -30,8 +30,8 @@ async function listStores({ ensemble, json, print, note }: Invocation): Promise<
   const { address } = await ensemble.bestToRead(note)
   const stores: StoreSummary[] = []
   try {
-    for await (const { name, numChildren } of childrenOf(ensemble, address, storesPath))
-      stores.push({ name, keys: numChildren })
+    for await (const page of pagesOf({ ensemble, address }, storesPath))
+      for (const { name, numChildren } of page) stores.push({ name, keys: numChildren })
   } catch (error) {
     if (!hasCode(error, 'COORD_NO_NODE')) throw error
   }
@@ -44,13 +44,14 @@ async function listStores({ ensemble, json, print, note }: Invocation): Promise<
 async function listKeys({ ensemble, json, print, note }: Invocation, path: string): Promise<void> {
   const { address } = await ensemble.bestToRead(note)
   const found: KeySummary[] = []
-  for await (const { name, dataLength, mode, mtime } of childrenOf(ensemble, address, path)) {
-    const key = keyOfName(name)
-    if (key !== undefined) found.push({ key, bytes: dataLength, expires: mode === 'persistent-ttl', at: mtime })
-  }
+  for await (const page of pagesOf({ ensemble, address }, path))
+    for (const { name, dataLength, mode, mtime } of page) {
+      const key = keyOfName(name)
+      if (key !== undefined) found.push({ key, bytes: dataLength, expires: mode === 'persistent-ttl', at: mtime })
+    }
+  if (json) return print(JSON.stringify(found))
   const rows = found.map(({ key, bytes, expires, at }) => [key, `${bytes}`, expires ? 'yes' : 'no', timeText(at)])
-  if (json) print(JSON.stringify(found))
-  else if (rows.length > 0) print(table(['KEY', 'BYTES', 'EXPIRES', 'CHANGED'], rows))
+  if (rows.length > 0) print(table(['KEY', 'BYTES', 'EXPIRES', 'CHANGED'], rows))
   else note(`${safe(path)} has no keys`)
 }
 

@@ -13,7 +13,7 @@ const test = testWith(async () => {
 
 describe('the commands that walk a tree', () => {
   for (const [name, command, expected] of [
-    ['tree', printTree, ['/t', '  a', '    1', '  c', '    3']],
+    ['tree', printTree, ['/t', '  a', '    1', '  b', '  c', '    3']],
     ['ls', listRecursively, ['/t/a', '/t/a/1', '/t/b', '/t/c', '/t/c/3']],
   ] as const) {
     test(`${name} continues after a folder that has disappeared`, async ({ coords: [coord] }) => {
@@ -28,11 +28,25 @@ describe('the commands that walk a tree', () => {
 
   for (const failing of ['children /t/b', 'node /t/b/2'])
     test(`tree reports a timeout of the request for ${failing}`, async ({ coords: [coord] }) => {
+      // A large value needs its own request.
+      await coord.setData('/t/b/2', new Uint8Array(2000))
       const fail = (method: string, path: string): void => {
         if (`${method} ${path}` === failing) throw new CoordError('COORD_TIMEOUT')
       }
       await assert.rejects(printTree(coord, '/t', fail), { code: 'COORD_TIMEOUT' })
     })
+
+  test('tree needs one request per parent, and previews values of every size', async ({ coords: [coord] }) => {
+    const values = { 'a/1': 'short', 'b/2': '€'.repeat(200), 'c/3': 'x'.repeat(2000) }
+    for (const [path, text] of Object.entries(values)) await coord.setData(`/t/${path}`, Buffer.from(text))
+    await coord.setData('/t/c', new Uint8Array([0x61, 0xe2]))
+    const requests: string[] = []
+    const lines = await printTree(coord, '/t', (method, path) => requests.push(`${method} ${path}`))
+    const [euros, letters] = [`    2 = ${'€'.repeat(60)}…`, `    3 = ${'x'.repeat(60)}…`]
+    assert.deepEqual(lines, ['/t', '  a', '    1 = short', '  b', euros, '  c = 0x61e2', letters])
+    const pages = ['/t', '/t/a', '/t/b', '/t/c'].map((path) => `children ${path}`)
+    assert.deepEqual(requests, ['node /t', ...pages, 'node /t/c/3'])
+  })
 
   test('ls lists every page of a wide folder @slow', async (ensemble) => {
     const [coord] = ensemble.coords

@@ -120,7 +120,7 @@ const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number
       return () => config.completeRollOut()
     },
   ],
-  'tree of folders': [6, 27, walking(printTree)],
+  'tree of folders': [6, 21, walking(printTree)],
   'ls --recursive': [4, 14, walking(listRecursively)],
   'group.join': [
     6,
