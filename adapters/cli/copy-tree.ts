@@ -10,7 +10,7 @@ import type { AclEntry, Stat } from '../../lib/index.ts'
 import { TargetAccess, type WritePermission } from './copy-access.ts'
 import { isOtherQuota, quotasIn } from './copy-quotas.ts'
 import { type Deletion, deleteChildren } from './delete-tree.ts'
-import { changeData, nextNumberOf, raiseNextNumber, versionStepsMax } from './node-counters.ts'
+import { changeData, multiBytesMax, nextNumberOf, raiseNextNumber, versionStepsMax } from './node-counters.ts'
 import { isConflict, SharedWrites } from './shared-writes.ts'
 import {
   isEphemeral,
@@ -121,10 +121,16 @@ export async function copyTree(options: CopyOptions): Promise<CopyCounts> {
   const { from, to, fromPath, rules } = options
   const access = rules === undefined ? await TargetAccess.open(to, (await from.getAcl(fromPath)).stat) : undefined
   const copy = new TreeCopy(options, access)
+  let batch: readonly TreeNode[] = []
   for await (const nodes of walkTree(from, fromPath)) {
-    await copy.copy(nodes)
-    options.progress(copy.counts)
+    if (!copy.fitInOneBatch([...batch, ...nodes])) {
+      await copy.copy(batch)
+      options.progress(copy.counts)
+      batch = []
+    }
+    batch = [...batch, ...nodes]
   }
+  await copy.copy(batch)
   await copy.raiseNumbers()
   await access?.finish()
   await copy.setQuotas()
@@ -185,12 +191,25 @@ class TreeCopy {
     this.#owned.add(target)
   }
 
+  /**
+   * Small nodes whose parents are copied and were empty can share a larger batch than the walk's, and so a commit. The
+   * size of a node that the target may have is unknown.
+   */
+  fitInOneBatch(nodes: readonly TreeNode[]): boolean {
+    const bytes = nodes.reduce((sum, { stat }) => sum + Math.max(1000, stat.dataLength), 0)
+    return bytes <= multiBytesMax && nodes.every((node) => this.#isMissing(node))
+  }
+
+  #isMissing({ parent }: TreeNode): boolean {
+    return parent !== undefined && this.#empty.has(parent)
+  }
+
   /** Reads all nodes before it writes any, so that the target creates them in the given order. */
   async copy(nodes: readonly TreeNode[]): Promise<void> {
     const lasting = nodes.filter(({ stat }) => !isEphemeral(stat))
     this.counts.ephemeral += nodes.length - lasting.length
     const plans = await Promise.all(
-      lasting.map((node) => this.#plan(node, node.parent !== undefined && this.#empty.has(node.parent))),
+      lasting.map((node) => this.#plan(node, this.#isMissing(node))),
     )
     await Promise.all(plans.filter((plan) => plan !== undefined).map((plan) => this.#copyNode(plan)))
   }
