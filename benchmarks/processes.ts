@@ -5,12 +5,15 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpus, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const ticksPerSecond = 100
 const pageBytes = 4096
+
+/** Describes this machine in stored results. */
+export const machine: string = `${cpus().length} × ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.version}`
 
 /** The user's environment, for programs that are not measured. npm may need its certificates to reach the registry. */
 export const originalEnvironment: NodeJS.ProcessEnv = { ...process.env }
@@ -87,19 +90,25 @@ export async function until(what: string, condition: () => Promise<boolean>, tim
   throw new Error(`${what}: not within ${timeoutMs / 1000} s`)
 }
 
+/** Returns the sum of a user time in a process's `stat` file and of the system time that follows it, in seconds. */
+function secondsIn(file: string, field: number): number {
+  const stat = readFileSync(file, 'utf8')
+  // The command name, which is field 2 and in parentheses, may contain any character.
+  const [user, system] = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(field - 3)
+  return (Number(user) + Number(system)) / ticksPerSecond
+}
+
 /** The total user and system time of the processes, across all threads. An exited process counts as 0. */
 export function cpuSeconds(pids: readonly number[]): number {
-  let ticks = 0
-  for (const pid of pids) {
-    const file = `/proc/${pid}/stat`
-    if (!existsSync(file)) continue
-    const stat = readFileSync(file, 'utf8')
-    // The command name, in parentheses, may contain any character. utime and stime are fields 14 and 15.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    ticks += Number(fields[11]) + Number(fields[12])
-  }
-  return ticks / ticksPerSecond
+  const files = pids.map((pid) => `/proc/${pid}/stat`).filter((file) => existsSync(file))
+  return files.reduce((sum, file) => sum + secondsIn(file, 14), 0)
 }
+
+/** The total user and system time of this process's children that have exited. */
+export const endedChildrenSeconds = (): number => secondsIn('/proc/self/stat', 16)
 
 /**
  * The total CPU time of the processes in nanoseconds. Exited threads are not counted, but Node and this library keep

@@ -1,9 +1,20 @@
 /** The Redis contender: Debian's Redis 7. It is a single unreplicated server, so it only provides an upper bound. */
 import { type ChildProcess, spawnSync } from 'node:child_process'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { freePorts } from '../../test/support/free-ports.ts'
 import { endProcess, removeFolder, scratchFolder, startServer, until } from '../processes.ts'
 import type { Contender, ContenderKind, Durability, Load, Operation, Sample } from './contender.ts'
 import { NodeProcess } from './node-load.ts'
+
+/** Starts a server on the data in `folder`, and resolves once it has loaded them. */
+export async function startRedis(port: number, folder: string, durability: Durability): Promise<ChildProcess> {
+  const log = durability === 'disk' ? ['--appendonly', 'yes', '--appendfsync', 'always'] : ['--appendonly', 'no']
+  const place = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', folder, '--save', '']
+  const server = startServer('redis-server', [...place, ...log])
+  await until('a Redis server', async () => (await text(connect(port, '127.0.0.1').end('PING\r\n'))) === '+PONG\r\n')
+  return server
+}
 
 class RedisContender implements Contender {
   readonly name = 'Redis, one server'
@@ -22,14 +33,9 @@ class RedisContender implements Contender {
   static async start(durability: Durability): Promise<RedisContender> {
     const [port] = (await freePorts(1)) as [number]
     const folder = scratchFolder('redis')
-    const log = durability === 'disk' ? ['--appendonly', 'yes', '--appendfsync', 'always'] : ['--appendonly', 'no']
-    const place = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', folder, '--save', '']
-    const server = startServer('redis-server', [...place, ...log])
+    const server = await startRedis(port, folder, durability)
     const load = new NodeProcess(new URL('./redis-load.mjs', import.meta.url))
-    await until('a Redis server', async () => {
-      await load.ask('connect', { port })
-      return true
-    })
+    await load.ask('connect', { port })
     return new RedisContender(port, server, load, folder)
   }
 

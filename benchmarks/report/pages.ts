@@ -1,9 +1,10 @@
 /**
- * `npm run bench -- pages` regenerates the published figures from benchmarks/results/report.json: the benchmarks page
+ * `npm run bench -- pages` regenerates the published figures from the JSON files in benchmarks/results: the benchmarks page
  * of the manual, the further comparisons, and the table in the README.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { readBreadth } from '../breadth/results.ts'
 import { furtherPage, manualPage, readmeTable } from './page-text.ts'
 import { resultsFolder } from './published.ts'
 import { readResults } from './write.ts'
@@ -18,7 +19,7 @@ export function renderPages(): ReadonlyMap<string, string> {
   const readme = readFileSync(pathOf('README.md'), 'utf8')
   if (!readmeBlock.test(readme)) throw new Error('README.md lacks the comments benchmarks:start and benchmarks:end')
   return new Map([
-    [pathOf('docs/reference/benchmarks.md'), manualPage(report)],
+    [pathOf('docs/reference/benchmarks.md'), manualPage(report, readBreadth(resultsFolder))],
     [pathOf('benchmarks/results/comparisons.md'), furtherPage(report)],
     [pathOf('README.md'), readme.replace(readmeBlock, () => `\n${readmeTable(report)}\n\n`)],
   ])
