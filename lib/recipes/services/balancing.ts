@@ -4,6 +4,7 @@
  * instance, so that short-lived consumers do not all pick the same instance. The `'sticky'` strategy achieves this by
  * giving each consumer a random default affinity key.
  */
+import { firstWhere } from '../../base/arrays.ts'
 import { rendezvous } from '../common/rendezvous.ts'
 
 /** The properties of an instance that load balancing uses. */
@@ -63,8 +64,9 @@ class RoundRobin extends Strategy {
 
   pick<C extends Candidate>(candidates: readonly C[]): C {
     const last = this.#last
-    const picked =
-      last === undefined ? this.anyOf(candidates) : (candidates.find(({ id }) => id > last) ?? (candidates[0] as C))
+    const next =
+      last === undefined ? undefined : firstWhere(0, candidates.length, (at) => (candidates[at] as C).id > last)
+    const picked = next === undefined ? this.anyOf(candidates) : (candidates[next % candidates.length] as C)
     this.#last = picked.id
     return picked
   }
