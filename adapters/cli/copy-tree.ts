@@ -3,6 +3,7 @@
  * idempotent: a repeated run writes only the differences. Ephemeral nodes are skipped, because they belong to sessions
  * of the source ensemble.
  */
+import { pushAll } from '../../lib/base/arrays.ts'
 import { hasCode, ignoring } from '../../lib/base/errors.ts'
 import type { Client } from '../../lib/coord/client.ts'
 import { areSame } from '../../lib/core/tree/acl.ts'
@@ -121,16 +122,18 @@ export async function copyTree(options: CopyOptions): Promise<CopyCounts> {
   const { from, to, fromPath, rules } = options
   const access = rules === undefined ? await TargetAccess.open(to, (await from.getAcl(fromPath)).stat) : undefined
   const copy = new TreeCopy(options, access)
-  let batch: readonly TreeNode[] = []
-  for await (const nodes of walkTree(from, fromPath)) {
-    if (!copy.fitInOneBatch([...batch, ...nodes])) {
-      await copy.copy(batch)
-      options.progress(copy.counts)
-      batch = []
-    }
-    batch = [...batch, ...nodes]
+  const batch: TreeNode[] = []
+  const flush = async (): Promise<void> => {
+    await copy.copy(batch.splice(0))
+    options.progress(copy.counts)
   }
-  await copy.copy(batch)
+  for await (const nodes of walkTree(from, fromPath)) {
+    if (!copy.fitInOneBatch([...batch, ...nodes])) await flush()
+    pushAll(batch, nodes)
+    // The walk continues with the children, which need their parents.
+    if (nodes.some(({ children }) => children.length > 0)) await flush()
+  }
+  await flush()
   await copy.raiseNumbers()
   await access?.finish()
   await copy.setQuotas()
@@ -208,9 +211,7 @@ class TreeCopy {
   async copy(nodes: readonly TreeNode[]): Promise<void> {
     const lasting = nodes.filter(({ stat }) => !isEphemeral(stat))
     this.counts.ephemeral += nodes.length - lasting.length
-    const plans = await Promise.all(
-      lasting.map((node) => this.#plan(node, this.#isMissing(node))),
-    )
+    const plans = await Promise.all(lasting.map((node) => this.#plan(node, this.#isMissing(node))))
     await Promise.all(plans.filter((plan) => plan !== undefined).map((plan) => this.#copyNode(plan)))
   }
 

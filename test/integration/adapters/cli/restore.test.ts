@@ -218,19 +218,19 @@ describe('import FILE', () => {
 
   it('runs each waiting job once and in order, after an interrupted and a repeated restore', async () => {
     const jobs = shop.jobs<number, void>('mails')
-    await Promise.all(range(120).map((index) => jobs.submit(index, { id: `job${999 - index}` })))
+    await Promise.all(range(620).map((index) => jobs.submit(index, { id: `job${999 - index}` })))
     await backUpAndDelete()
     const ran: number[] = []
     await jobs.work((value) => void ran.push(value))
-    whenCopying('/shop/jobs/mails/items/job900', () => Promise.reject(new Error('interrupted')))
+    whenCopying('/shop/jobs/mails/items/job400', () => Promise.reject(new Error('interrupted')))
     assert.match((await attempt('/shop')).error, /incomplete: repeat the command/)
     assert.ok((await namesIn('/jobs/mails/items')).length > 0)
     assert.deepEqual(ran, [])
     await restore()
-    await jobs.job('job880').result()
-    assert.match((await restore('/shop --delete')).error, /and 115 more will not be rewound/)
-    await (await jobs.submit(120)).result()
-    assert.deepEqual(ran, range(121))
+    await jobs.job('job380').result()
+    assert.match((await restore('/shop --delete')).error, /and 615 more will not be rewound/)
+    await (await jobs.submit(620)).result()
+    assert.deepEqual(ran, range(621))
   })
 
   it('runs a job that was running again, on the surviving worker and with a higher token', async () => {
