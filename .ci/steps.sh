@@ -194,6 +194,7 @@ steps_of() {
       needs zookeeper default-jdk-headless libcurator-recipes-java etcd-server redis-server postgresql procps g++ strace
       simulated npm run bench -- calls
       real_time npm run bench -- --smoke
+      real_time npm run bench -- breadth --smoke
       real_time npm run bench -- growth --short
       real_time node benchmarks/width/run.mjs reconnect
       ;;
