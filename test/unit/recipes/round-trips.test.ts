@@ -122,6 +122,15 @@ const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number
   ],
   'tree of folders': [6, 21, walking(printTree)],
   'ls --recursive': [4, 14, walking(listRecursively)],
+  'registration.update': [
+    2,
+    2,
+    async (client, names) => {
+      const registration = await client.services.register('api', { url: 'http://10.0.0.5' })
+      await registration.update({ weight: 2 })
+      return () => registration.update({ meta: { names } })
+    },
+  ],
   'group.join': [
     6,
     7,
