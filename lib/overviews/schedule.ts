@@ -1,13 +1,10 @@
 /** The operator overview of a schedule. */
 
 import type { RecipeContext } from '../api/recipe-context.ts'
-import { CoordError } from '../base/errors.ts'
 import { nameIn, type ProcessRecord } from '../recipes/common/holder-data.ts'
-import { toJson } from '../recipes/common/json.ts'
-import { type NodeContent, readNode } from '../recipes/common/nodes.ts'
+import { readNode } from '../recipes/common/nodes.ts'
 import { below } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { rewrite } from '../recipes/common/rewrite.ts'
 import { lockStatusIn } from '../recipes/locks/lock-status.ts'
 import {
   completed,
@@ -87,32 +84,4 @@ export async function scheduleOverview(context: RecipeContext, path: string): Pr
 
 const pauseOf = ({ since, by, reason }: SchedulePause): SchedulePause => {
   return { since, by: nameIn(by), reason: reason?.slice(0, 1000) }
-}
-
-type ScheduleAction = 'run' | 'pause' | 'resume'
-
-/**
- * Writes an operator's action (run now, pause or resume) into a schedule's stored state. Resolves with false if the
- * schedule is already in the requested state.
- *
- * The process that runs the schedule reads that state before each run and at least every ten seconds. Older releases
- * that lack these actions ignore and overwrite the change.
- */
-export async function changeSchedule(
-  context: RecipeContext,
-  path: string,
-  action: ScheduleAction,
-  { by, reason }: { readonly by?: string | undefined; readonly reason?: string | undefined },
-): Promise<boolean> {
-  const since = context.clock.wallNow()
-  const change =
-    action === 'run' ? { isWanted: true } : { paused: action === 'pause' ? { since, by, reason } : undefined }
-  const changed = ({ data }: NodeContent): Uint8Array | undefined => {
-    const record = scheduleIn(data)
-    if (record === undefined) throw new CoordError('COORD_BAD_DATA', undefined, { path })
-    const isApplied =
-      action === 'run' ? record.isWanted === true : (record.paused !== undefined) === (action === 'pause')
-    return isApplied ? undefined : toJson({ ...record, ...change })
-  }
-  return retryAcrossSessions(context, (session) => rewrite(session, below(path, 'record'), changed))
 }

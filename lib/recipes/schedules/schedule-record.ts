@@ -48,6 +48,11 @@ export interface SchedulePause {
   readonly reason?: string | undefined
 }
 
+interface StoredPause extends SchedulePause {
+  /** A zxid that was applied just before the pause, in decimal digits. It tells one pause from a later one. */
+  readonly after?: string | undefined
+}
+
 export interface ScheduleRecord {
   readonly through: number
   readonly firings: readonly StoredFiring[]
@@ -64,7 +69,7 @@ export interface ScheduleRecord {
   /** The time zone in which all processes evaluate `times`, if the application has not specified a zone. */
   readonly zone?: string | undefined
   /** Set by an operator to pause the schedule, which skips all scheduled runs. */
-  readonly paused?: SchedulePause | undefined
+  readonly paused?: StoredPause | undefined
   /** Set by an operator to trigger a run immediately, even while the schedule is paused. */
   readonly isWanted?: boolean | undefined
 }
@@ -89,7 +94,12 @@ export function firstRecord(now: number, times: Times): ScheduleRecord {
 }
 
 const range = where(list(moment, 2), (value) => (value as Range).length === 2)
-const pause = object<SchedulePause>({ since: moment, by: optional(longName), reason: optional(longName) })
+const pause = object<StoredPause>({
+  since: moment,
+  by: optional(longName),
+  reason: optional(longName),
+  after: optional(text(20)),
+})
 const firing = object<StoredFiring>({
   scheduledAt: isoDate,
   startedAt: isoDate,

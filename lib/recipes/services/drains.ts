@@ -8,6 +8,8 @@ import { fromJson, toJson } from '../common/json.ts'
 export interface Drains {
   readonly application: boolean
   readonly operator: boolean
+  /** A zxid that was applied just before the operator's drain, in decimal digits. It tells one drain from a later one. */
+  readonly after?: string | undefined
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -25,7 +27,12 @@ function drainsOf({ draining, drainedBy }: Fields): Drains {
   // counts as the application's, because the instance may be shutting down.
   if (!isObject(drainedBy)) return { application: true, operator: false }
   const application = drainedBy['application'] === true
-  return { application, operator: drainedBy['operator'] === true || !application }
+  const { after } = drainedBy
+  return {
+    application,
+    operator: drainedBy['operator'] === true || !application,
+    ...(typeof after === 'string' && { after }),
+  }
 }
 
 /** Returns an instance's record with the given drains set or cleared. */

@@ -54,7 +54,7 @@ export class Registration implements AsyncDisposable {
     this.#description = description
     this.#presence = new PersistentEphemeral(context, below(path, this.id), this.#encoded(), {
       // Preserve an operator's drain.
-      merge: (data, before) => withDrains(data, { operator: drainsIn(before).operator }),
+      merge: (data, before) => withDrains(data, { ...drainsIn(before), application: drainsIn(data).application }),
       revert: (accepted, isReported) => this.#revert(accepted, isReported),
     })
   }
