@@ -46,7 +46,7 @@ export const details: Readonly<Record<string, readonly string[]>> = {
   ],
   jobs: [
     'Without NAME, it lists up to 1,000 queues, and prefers those with failed or old jobs. With --url, it searches only /jobs, 100 top-level namespaces and 500 parent nodes. A queue without jobs or workers may have no nodes, and is then unknown.',
-    'An action cannot combine --group with other filters. A time without a zone is local, and --until includes the whole day or minute. Ctrl+C interrupts a retry.',
+    'A time without a zone is local, and --until includes the whole day or minute. Ctrl+C interrupts a retry.',
     'If a failed job and a newer one have the same id, cancel removes both.',
     "The VALUE of an event is stored as text. It must be JSON if the queue's workers use JSON or CBOR or, without a worker, if the job's own value does.",
   ],

@@ -11,9 +11,10 @@ import { type ServiceOverview, serviceOverview } from '../overviews/service.ts'
 import { type TaskOverview, type WorkerOverview, type WorkersOverview, workersOverview } from '../overviews/workers.ts'
 import { isTransient } from '../recipes/common/failures.ts'
 import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
+import { finderOf, type Part } from './parts.ts'
 import type { PossiblyStale, ProcessView } from './shapes.ts'
 
-export type { ConfigurationOverview, JobsOverview, ScheduleOverview, ServiceOverview }
+export type { ConfigurationOverview, JobsOverview, ScheduleOverview, ServiceOverview, WorkKind }
 
 /** Returns the process that owns a session, if known. */
 export type OwnerOf = (session: bigint | undefined) => ProcessView
@@ -51,6 +52,8 @@ export interface WorkList extends PossiblyStale {
   readonly total: number
   /** The number of those that are not listed. Absent if it is 0. */
   readonly omitted?: number | undefined
+  /** With the option `page`, the number of recipes on all pages. A member of 0.13.0 omits it, and ignores the option. */
+  readonly found?: number | undefined
   readonly jobs: readonly JobsOverview[]
   readonly queues: readonly QueueView[]
   readonly schedules: readonly ScheduleOverview[]
@@ -66,6 +69,8 @@ export interface WorkOptions {
   readonly path?: string | undefined
   /** The maximum number of items, tasks or instances listed per recipe. Defaults to 20. */
   readonly limit?: number | undefined
+  /** Lists only one page of the recipes of one kind, sorted by path. A path that equals `search` comes first. */
+  readonly page?: (Part & { readonly kind: WorkKind }) | undefined
 }
 
 export const listedMax = 1000
@@ -73,7 +78,7 @@ const limitDefault = 20
 
 export async function workOf(
   context: RecipeContext,
-  { path = '/', limit = limitDefault }: WorkOptions,
+  { path = '/', limit = limitDefault, page }: WorkOptions,
   ownerOf: OwnerOf,
 ): Promise<WorkList> {
   const paths: Record<WorkKind, string[]> = {
@@ -85,13 +90,18 @@ export async function workOf(
     configuration: [],
   }
   const top = `${context.root}${path}`.replace(/(?<=.)\/$/, '')
-  for await (const found of findWork(context.session, top)) paths[found.kind].push(found.path)
+  for await (const recipe of findWork(context.session, top)) paths[recipe.kind].push(recipe.path)
   paths.jobs = [...new Set([...paths.jobs, ...(await dispatchedQueues(context, top))])]
   const total = Object.values(paths).reduce((sum, { length }) => sum + length, 0)
   const omitted = Object.values(paths).reduce((sum, { length }) => sum + Math.max(0, length - listedMax), 0)
+  const found = page && matchesIn(paths[page.kind], page)
+  const listedOf = (kind: WorkKind): readonly string[] => {
+    if (page === undefined) return firstOf(paths[kind])
+    return kind === page.kind ? (found ?? []).slice(page.from).slice(0, page.limit) : []
+  }
   const all = async <T>(kind: WorkKind, read: (path: string) => Promise<T>): Promise<readonly T[]> => {
     const views: T[] = []
-    for (const item of firstOf(paths[kind])) {
+    for (const item of listedOf(kind)) {
       try {
         views.push(await read(item))
       } catch (error) {
@@ -124,7 +134,13 @@ export async function workOf(
     services: await all('service', (item) => serviceOverview(context, item, limit)),
     configurations: await all('configuration', (item) => configurationOverview(context, item)),
   }
-  return { total, ...(omitted > 0 && { omitted }), ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }
+  const counts = found === undefined ? omitted > 0 && { omitted } : { found: found.length }
+  return { total, ...counts, ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }
+}
+
+function matchesIn(paths: readonly string[], part: Part): readonly string[] {
+  const isExact = (path: string): number => Number(path === part.search)
+  return paths.filter(finderOf(part)).sort((path, other) => isExact(other) - isExact(path) || (path < other ? -1 : 1))
 }
 
 /**

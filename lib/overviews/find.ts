@@ -12,7 +12,7 @@ import { areJobs } from '../recipes/jobs/overview.ts'
 import { isItem, queuePathsOf } from '../recipes/queues/queue-tree.ts'
 import { pathsOf } from '../recipes/workers/workers-tree.ts'
 
-const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
+export const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
 export type WorkKind = (typeof workKinds)[number]
 
 interface FoundWork {
@@ -21,10 +21,16 @@ interface FoundWork {
 }
 
 /**
- * The maximum number of children to inspect per node. Nodes with more children usually contain locks or application
- * records rather than the recipes being searched for.
+ * The maximum number of children to inspect at a time. The search goes on to a node's next children only if these
+ * included a recipe, because such a node usually contains locks or application records.
  */
 const childrenMax = 1000
+
+/** A node whose children are still to be inspected: all of them, or those that sort `after` a name. */
+interface Visit {
+  readonly path: string
+  readonly after?: string | undefined
+}
 
 interface SearchOptions {
   /** The number of nodes whose children are listed before the search stops. */
@@ -44,15 +50,25 @@ export async function* findWork(
   root: string,
   { visitsMax = Number.POSITIVE_INFINITY, concurrency = 1, onCutOff }: SearchOptions = {},
 ): AsyncGenerator<FoundWork, void, undefined> {
-  const parents = [root]
-  const visit = async (path: string): Promise<FoundWork[]> => {
-    const names = (await listChildren(session, path, { limit: childrenMax + 1 }).catch(ignoring('COORD_NO_AUTH'))) ?? []
-    if (names.length > childrenMax) onCutOff?.()
+  const parents: Visit[] = [{ path: root }]
+  /** The nodes whose last inspected children included a recipe. */
+  const folders = new Set<string>()
+  const visit = async ({ path, after }: Visit): Promise<FoundWork[]> => {
+    if (after !== undefined && !folders.delete(path)) {
+      onCutOff?.()
+      return []
+    }
+    const listing = listChildren(session, path, { after, limit: childrenMax + 1 })
+    const names = (await listing.catch(ignoring('COORD_NO_AUTH'))) ?? []
     const children = names.slice(0, childrenMax)
-    const kind = await kindOf(session, path, children)
+    // This is visited after the children, which are pushed later.
+    if (names.length > childrenMax) parents.push({ path, after: children.at(-1) })
+    const kind = after === undefined ? await kindOf(session, path, children) : undefined
     for (const [name, { numChildren }] of await statsIn(session, path, innerOf(kind, children)))
-      if (numChildren > 0) parents.push(below(path, name))
-    return kind === undefined ? [] : [{ kind, path }]
+      if (numChildren > 0) parents.push({ path: below(path, name) })
+    if (kind === undefined) return []
+    folders.add(parentOf(path))
+    return [{ kind, path }]
   }
   for (let visitsLeft = visitsMax; parents.length > 0; ) {
     if (visitsLeft === 0) return onCutOff?.()

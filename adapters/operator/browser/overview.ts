@@ -10,9 +10,10 @@ import { Incidents } from './events.ts'
 import { count, plural } from './format.ts'
 import { Headline } from './headline.ts'
 import { html } from './html.ts'
-import { alarming, useWork } from './kind.ts'
+import { alarming, inList } from './kind.ts'
 import { Members } from './members.ts'
 import { figures, Section } from './section.ts'
+import { usePolled } from './server.ts'
 import { answered, type Cells } from './table.ts'
 import { type Trouble, troublesOf } from './troubles.ts'
 
@@ -30,7 +31,7 @@ export const Overview = (): ComponentChild => html`
 
 function Work(): ComponentChild {
   const { now } = usePage()
-  const work = useWork()
+  const work = usePolled<WorkList>('work', 3000, { limit: inList })
   if (work.value?.total === 0) return undefined
   const { omitted } = work.value ?? {}
   return html`<${Section} title="Work" note=${omitted && `without ${plural(omitted, 'more recipe')}`}>

@@ -164,17 +164,19 @@ interface PagesProps {
   readonly total: number
   /** Whether the list is at least `total` long, because the member has not counted the rest. */
   readonly isOpen?: boolean
+  /** The number of rows on a page. */
+  readonly size?: number
 }
 
 /** Renders the pagination controls and the current range, such as `101–200 of 5,000`. */
-export function Pages({ list: { from, go }, total, isOpen = false }: PagesProps): ComponentChild {
-  if (total <= pageRows && from === 0) return undefined
-  const last = Math.min(total, from + pageRows)
-  const lastPage = Math.floor((total - 1) / pageRows) * pageRows
+export function Pages({ list: { from, go }, total, isOpen = false, size = pageRows }: PagesProps): ComponentChild {
+  if (total <= size && from === 0) return undefined
+  const last = Math.min(total, from + size)
+  const lastPage = Math.floor((total - 1) / size) * size
   return html`<nav class="pages" aria-label="Pages">
-    <button disabled=${from === 0} onClick=${() => go(Math.min(from - pageRows, lastPage))}>Previous</button>
+    <button disabled=${from === 0} onClick=${() => go(Math.min(from - size, lastPage))}>Previous</button>
     <span>${from >= total ? 'none' : `${count(from + 1)}–${count(last)}`}${!(isOpen && last < total) && ` of ${count(total)}`}</span>
-    <button disabled=${last >= total} onClick=${() => go(from + pageRows)}>Next</button>
+    <button disabled=${last >= total} onClick=${() => go(from + size)}>Next</button>
   </nav>`
 }
 

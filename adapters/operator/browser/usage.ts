@@ -1,34 +1,45 @@
 /** The sizes of a node's subtrees. They are fetched only on request, because the member visits every descendant. */
 import type { ComponentChild } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Usage } from '../answers.ts'
 import { hrefOf } from './address.ts'
 import { plural, size } from './format.ts'
 import { html } from './html.ts'
 import { request } from './server.ts'
-import { amount, table } from './table.ts'
+import { amount, Pages, type Position, pageRows, table, usePosition } from './table.ts'
+
+/** The number of subtrees that one measurement lists, so that turning a page seldom needs another. */
+const measuredAtOnce = 1000
 
 export function Sizes({ path }: { path: string }): ComponentChild {
   const [result, setResult] = useState<Usage | Error | 'pending' | undefined>(undefined)
+  const page = usePosition('sizes-')
+  const limit = Math.ceil((page.from + pageRows) / measuredAtOnce) * measuredAtOnce
+  const latest = useRef<unknown>(undefined)
   const measure = (): void => {
     setResult('pending')
     // A large tree takes longer than the timeout of other queries.
-    request({ ask: 'usage', path })
-      .then((response) => response.json() as Promise<Usage>)
-      .then(setResult, setResult)
+    const answer = request({ ask: 'usage', path, limit }).then((response) => response.json() as Promise<Usage>)
+    const show = (outcome: Usage | Error): unknown => latest.current === answer && setResult(outcome)
+    latest.current = answer
+    answer.then(show, show)
   }
+  // The address may name a page that has not been measured.
+  useEffect(() => {
+    if (page.from > 0) measure()
+  }, [limit])
   const isPending = result === 'pending'
   return html`<div class="sizes">
     <p><button type="button" disabled=${isPending} onClick=${measure}>${isPending ? 'Measuring…' : 'Measure subtrees'}</button></p>
-    ${result instanceof Error ? html`<p class="bad">${result.message}</p>` : typeof result === 'object' && figures(result)}
+    ${result instanceof Error ? html`<p class="bad">${result.message}</p>` : typeof result === 'object' && figures(result, page)}
   </div>`
 }
 
-function figures({ nodes, bytes, total, children }: Usage): ComponentChild {
+function figures({ nodes, bytes, total, children }: Usage, page: Position): ComponentChild {
   return html`
     <p role="status">${size(bytes)} of names and values in ${plural(nodes, 'node')}</p>
     ${table({
-      rows: children,
+      rows: children.slice(page.from, page.from + pageRows),
       keyOf: (child) => child.path,
       cells: (child) => ({
         Subtree: html`<a href=${hrefOf(child.path)}>${child.path}</a>`,
@@ -36,6 +47,6 @@ function figures({ nodes, bytes, total, children }: Usage): ComponentChild {
         Nodes: child.nodes,
       }),
     })}
-    ${total > children.length && html`<p class="soft">and ${plural(total - children.length, 'more subtree')}</p>`}
+    <${Pages} list=${page} total=${total} />
   `
 }

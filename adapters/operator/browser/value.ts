@@ -3,6 +3,7 @@ import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
 import type { CborView } from '../answers.ts'
 import { Buttons } from './action.ts'
+import { commandLine } from './command.ts'
 import type { Action } from './context.ts'
 import { editable, entered, hexDump, indented, type Notation, notationsOf, shownMax, textIfUtf8 } from './data.ts'
 import { rollOutText, sentence, size } from './format.ts'
@@ -90,6 +91,9 @@ interface Edit extends Pick<ValueProps, 'path' | 'rollOuts'>, Pick<Data, 'bytes'
   readonly notation: Notation
 }
 
+const bytesOfHex = (hex: string): Uint8Array =>
+  Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
+
 /** With `raw`, the action may replace JSON or CBOR with other data. */
 function editing(edit: Edit, raw: boolean = false): Action {
   const { path, bytes, version, notation, rollOuts } = edit
@@ -106,9 +110,16 @@ function editing(edit: Edit, raw: boolean = false): Action {
     },
     command(input) {
       const value = entered(input, notation, bytes)
-      // The CLI takes no hexadecimal, and `-` stands for its standard input.
-      if (value === undefined || !('text' in value) || value.text === '-') return undefined
-      return { args: ['set', path, value.text], flags: { version, raw } }
+      if (value === undefined) return undefined
+      const flags = { version, raw }
+      // The argument `-` stands for the standard input, which takes any bytes.
+      const direct = 'text' in value && value.text !== '-' ? { args: ['set', path, value.text], flags } : undefined
+      if (direct !== undefined && commandLine(direct) !== undefined) return direct
+      return {
+        args: ['set', path, '-'],
+        flags,
+        input: 'text' in value ? new TextEncoder().encode(value.text) : bytesOfHex(value.hex),
+      }
     },
     async run({ input, send }) {
       const value = entered(input, notation, bytes)

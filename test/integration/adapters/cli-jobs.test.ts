@@ -247,17 +247,13 @@ describe('embedded-coord jobs', () => {
         /^0 paused the group shop.*resume --group shop/,
       )
       assert.match(await run('pause', '--group', 'shop'), /^0 .*already paused/)
+      assert.match(await run(), /hooks: 1 group is paused/)
+      assert.match(await run('retry', '--group', 'shop', '--error', 'unrelated'), /^0 resubmitted: 0/)
       assert.match(await run('retry', '--group', 'shop'), /^0 resubmitted: 1/)
       assert.match(await run('shop-1'), /waiting: its group shop is paused/)
       assert.match(await run('--groups'), /bank +1 +0 +1 *\nshop +2 +0 +0 +rate 100 per 300 s +paused.*outage/)
       assert.match(await run('cancel', '--group', 'bnak'), /^3 /)
-      for (const words of [
-        ['cancel'],
-        ['retry', '--group', 'shop', '--error', 'x'],
-        ['limit'],
-        ['limit', '--rate', '10'],
-        ['pause', '--group', ''],
-      ])
+      for (const words of [['cancel'], ['limit'], ['limit', '--rate', '10'], ['pause', '--group', '']])
         assert.match(await run(...words), /^64 /, words.join(' '))
       assert.match(await run('cancel', '--group', 'bank'), /^0 cancelled: 2/)
       assert.deepEqual(await hooks.counts(), { waiting: 2, running: 0, failed: 0 })

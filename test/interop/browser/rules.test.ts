@@ -4,19 +4,41 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { Readable } from 'node:stream'
 import { mock } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { Operator } from '../../../lib/operator/index.ts'
 import { runCli } from '../../integration/adapters/run-cli.ts'
+import { until } from '../../support/until.ts'
 import { Chromium } from './chromium.ts'
 import { createTargets, type Offer, Stage } from './stage.ts'
 
-const changeMethods = ['setData', 'revert', 'freeHolders', 'workAction', 'jobAction', 'sendEvent', 'retryJobs'] as const
+const changeMethods = [
+  'setData',
+  'revert',
+  'freeHolders',
+  'workAction',
+  'jobAction',
+  'sendEvent',
+  'retryJobs',
+  'transferLeadership',
+] as const
 
 /** The actions that need no condition: they lose nothing, or their target's id is never reused. */
-const unconditional = /^(?:Pause|Run now|Drain|Remove item|Free|Resume 127\.)/
+const unconditional = /^(?:Pause|Run now|Drain|Remove item|Free|Make leader)/
+
+/** The only action that changes nothing. Its button and its command send different requests for the same file. */
+const download = 'Download a snapshot'
 
 const shows = (selector: string, text: string): string =>
   `document.querySelector(${JSON.stringify(selector)})?.innerText.includes(${JSON.stringify(text)})`
+
+const defaults = new Set(['false', '[]', 'null'])
+const normalized = (call: unknown): unknown =>
+  JSON.parse(JSON.stringify(call, (_, value) => (defaults.has(JSON.stringify(value)) ? undefined : value)))
 
 describe('every view and action of the dashboard', () => {
   let browser: Chromium
@@ -27,8 +49,6 @@ describe('every view and action of the dashboard', () => {
 
   const crawl = async (): Promise<void> => {
     ;({ views, offers } = await stage.crawl())
-    // The download changes nothing, and the root's Edit is like that of any other node.
-    offers = offers.filter(({ view, verb }) => view !== '#tree' && verb !== 'Download a snapshot')
   }
   before(async () => {
     browser = await Chromium.start()
@@ -59,29 +79,29 @@ describe('every view and action of the dashboard', () => {
 
   /** Lets a shell split the dialog's command, and runs it. */
   function runCommand(line: string) {
-    const script = line.replace(/^npx --no embedded-coord /, "printf '%s\\0' ")
-    const words = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\0').slice(0, -1)
+    const runAs = (body: string): Buffer =>
+      execFileSync('sh', ['-c', `npx() { shift 2; ${body}; }; ${line}`], { input: '' })
+    const words = runAs(`printf '%s\\0' "$@"`).toString().split('\0').slice(0, -1)
+    if (words.includes('-')) mock.getter(process, 'stdin', () => Readable.from([runAs('cat')]))
     return runCli(words, { COORD_PEERS: stage.coord.member.address })
   }
 
   it('is found by the crawler', async () => {
     const verbs = ['Cancel', 'Cancel all', 'Drain', 'Edit', 'Free', 'Pause', 'Remove', 'Resume', 'Retry', 'Retry all']
-    verbs.push('Retry failed', 'Retry these', 'Revert', 'Roll back', 'Run now', 'Send')
+    verbs.push('Retry failed', 'Retry these', 'Revert', 'Roll back', 'Run now', 'Send', 'Make leader', download)
     for (const view of process.env['PICTURES'] === undefined ? [] : views) {
       await stage.open(view)
       await stage.picture(`view${view}`)
     }
     assert.deepEqual(stage.page.problems, [])
-    assert.deepEqual([...new Set(offers.map(({ verb }) => verb))].sort(), verbs)
+    assert.deepEqual([...new Set(offers.map(({ verb }) => verb))].sort(), verbs.sort())
+    assert.ok(offers.some(({ label }) => label === 'Edit /'))
   })
 
   it('sends the same request with its button as with its command, and spares targets that are newer', async () => {
     const calls = interceptChanges()
-    const defaults = new Set(['false', '[]', 'null'])
-    const normalized = (call: unknown): unknown =>
-      JSON.parse(JSON.stringify(call, (_, value) => (defaults.has(JSON.stringify(value)) ? undefined : value)))
     const conditional: string[] = []
-    for (const { view, label } of offers) {
+    for (const { view, label } of offers.filter(({ verb }) => verb !== download)) {
       await stage.openDialog(view, label)
       await stage.fill('dialog input[placeholder]', "-> Ann's ticket")
       if (label.startsWith('Edit')) await stage.fill('dialog textarea', JSON.stringify(["it's", 'x'.repeat(700)]))
@@ -102,8 +122,7 @@ describe('every view and action of the dashboard', () => {
     const operator = new Operator(stage.coord)
     const state = async (): Promise<unknown> => {
       await stage.coord.sync()
-      const { jobs, workers, configurations } = await operator.work()
-      return [jobs, workers, configurations, await operator.jobGroups('hooks'), await operator.recentChanges()]
+      return [await operator.work(), await operator.jobGroups('hooks'), await operator.recentChanges()]
     }
     const before = await state()
     for (const line of conditional) {
@@ -117,6 +136,7 @@ describe('every view and action of the dashboard', () => {
   it('shows each problem of the overview on its own page too', async () => {
     await stage.open('')
     assert.match(await stage.page.text('main'), /checkout takes no requests: all instances are draining/)
+    assert.match(await stage.page.text('main'), /hooks 1 group is paused/)
     const links = await stage.page.evaluate<string[]>("[...document.querySelectorAll('.trouble a')].map((a) => a.hash)")
     assert.ok(links.length >= 4, links.join())
     for (const link of links) {
@@ -153,7 +173,7 @@ describe('every view and action of the dashboard', () => {
     await stage.switchTo('hidden')
     const hidden = (await stage.crawl()).offers
     const missing = offers.filter(({ label }) => !hidden.some((offer) => offer.label === label))
-    assert.deepEqual([...new Set(missing.map(({ verb }) => verb))].sort(), ['Edit', 'Revert', 'Roll back'])
+    assert.deepEqual([...new Set(missing.map(({ verb }) => verb))].sort(), [download, 'Edit', 'Revert', 'Roll back'])
     interceptChanges()
     for (const { view, label } of new Map(hidden.map((offer) => [offer.verb, offer])).values()) {
       await stage.openDialog(view, label)
@@ -199,6 +219,54 @@ describe('every view and action of the dashboard', () => {
     it('lists the job with the searched id first, whatever spaces surround it', async () => {
       await stage.open('#jobs/orders?search=+order-1+')
       assert.equal(await stage.page.text('td:has(~ [data-label=Due])'), 'order-1')
+    })
+
+    it('downloads the same snapshot as its command saves', async () => {
+      const folder = await mkdtemp(`${tmpdir()}/snapshots-`)
+      try {
+        await stage.openDialog('#tree', download)
+        await stage.page.evaluate('URL.createObjectURL = (blob) => ((window.saved = blob), "#tree")')
+        await stage.page.evaluate('HTMLAnchorElement.prototype.click = () => {}')
+        await runCommand((await stage.page.text('dialog code')).replace('coord.snapshot', `${folder}/command`))
+        assert.match(await stage.confirm(), /^Downloaded coord-/)
+        const bytes = await stage.page.evaluate<number[]>('saved.arrayBuffer().then((all) => [...new Uint8Array(all)])')
+        await writeFile(`${folder}/button`, Buffer.from(bytes))
+        const nodesIn = async (name: string): Promise<number> =>
+          JSON.parse((await runCli(['verify', `${folder}/${name}`, '--json'], {})).out).nodes
+        assert.ok((await nodesIn('button')) > 500)
+        assert.equal(await nodesIn('button'), await nodesIn('command'))
+      } finally {
+        await stage.page.evaluate('delete HTMLAnchorElement.prototype.click')
+        await rm(folder, { recursive: true })
+      }
+    })
+
+    it('has a command for any bytes, and for a search within a group', async () => {
+      await stage.coord.namespace('/', { valueEncoding: 'view' }).create('/blob', new Uint8Array([255, 254]))
+      await stage.coord.namespace('/', { valueEncoding: 'utf8' }).create('/motto', 'plain')
+      const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte)).toString('hex')
+      const dialogs = [
+        ['#/blob', 'Edit', everyByte],
+        ['#/motto', 'Edit', '-'],
+        ['#/motto', 'Edit', 'a\tb é %s\n'],
+        ['#jobs/hooks?group=acme&search=third', 'Retry these'],
+      ]
+      const calls = interceptChanges()
+      for (const [view = '', label = '', text] of dialogs) {
+        await stage.openDialog(view, label)
+        if (text !== undefined) await stage.fill('dialog textarea', text)
+        await stage.confirm()
+        await stage.picture(`command${view}`)
+        await runCommand(await stage.page.text('dialog code'))
+        const [ofButton, ofCommand] = calls.splice(0).map(normalized)
+        assert.deepEqual(ofCommand, ofButton, view)
+      }
+    })
+
+    it('offers no command for a search that the CLI would extend to hidden values', async () => {
+      await stage.switchTo('hidden')
+      await stage.openDialog('#jobs/hooks?search=third', 'Retry these')
+      assert.equal(await stage.page.text('dialog code'), '')
     })
 
     it('closes a dialog when the visitor goes back', async () => {
@@ -281,6 +349,22 @@ describe('every view and action of the dashboard', () => {
       await expectNoAction(february, /ended/)
     })
 
+    it('follows a dead letter that was set aside when it is retried', async () => {
+      const refunds = stage.coord.jobs<string>('refunds')
+      const worker = await refunds.work((month) => Promise.reject(new Error(month)), { attempts: 1 })
+      worker.on('failed', () => {})
+      for (const month of ['january', 'february'])
+        await assert.rejects((await refunds.submit(month, { id: 'ann' })).result())
+      await worker.close()
+      await stage.open('#jobs/refunds?search=january')
+      await stage.openDialog(
+        await stage.page.evaluate("document.querySelector('td:has(~ [data-label=Why]) a').hash"),
+        'Retry job ann~',
+      )
+      assert.equal(await stage.confirm(), '1 job resubmitted.')
+      await stage.page.until(`${shows('.facts', 'waiting')} && document.querySelector('[aria-label="Cancel job ann"]')`)
+    })
+
     it("says that it has spared some of a group's jobs", async () => {
       await stage.openDialog('#jobs/orders?group=shop-0', 'Cancel all')
       await stage.coord.jobs('orders').submit(0, { id: 'order-30', group: 'shop-0', replace: true })
@@ -308,6 +392,46 @@ describe('every view and action of the dashboard', () => {
       )
       assert.equal(await act('Resume'), 'Resumed the group acme of hooks.')
       assert.equal((await hooks.group('globex').status()).waiting, 1)
+    })
+
+    it('has a pager for its rankings, and for more than 1,000 recipes', async () => {
+      const { coord, page } = stage
+      const numbers = (length: number): string[] => Array.from({ length }, (_, index) => `${1000 + index}`)
+      await Promise.all(numbers(1050).map((name) => coord.queue(`/shelves/${name}`).put(1)))
+      await Promise.all(numbers(1050).map((name) => coord.jobs(`zone-${name}`).submit(1)))
+      const imports = coord.jobs<string>('imports')
+      const worker = await imports.work(
+        (error, { signal }) => (error === '' ? once(signal, 'abort') : Promise.reject(new Error(error))),
+        { attempts: 1, capacity: 30, graceMs: 0 },
+      )
+      worker.on('failed', () => {})
+      await Promise.all(
+        numbers(25)
+          .flatMap((error) => [error, error, ''])
+          .map((error) => imports.submit(error)),
+      )
+      await until('all have failed or run', async () =>
+        isDeepStrictEqual(await imports.counts(), { waiting: 0, running: 25, failed: 50 }),
+      )
+      const lists = [
+        ['#queues?from=900', /^1,001–1,051 of 1,051$/, '/shelves/2049'],
+        ['#jobs?from=900', /^1,001–1,05\d of 1,05\d$/, 'zone-2049'],
+        ['#/shelves?sizes-from=900', /^1,001–1,050 of 1,050$/, '/shelves/2049'],
+        ['#jobs?search=imports', /^21–2\d of 2\d$/, 'imports'],
+        ['#jobs/imports', /^21–25 of 25$/, 'Error: 10'],
+      ] as const
+      for (const [view, range, row] of lists) {
+        await stage.open(view)
+        await page.evaluate(
+          "[...document.querySelectorAll('table + .pages, section + .pages')][0].lastElementChild.click()",
+        )
+        await stage.open(await page.evaluate('location.hash'))
+        const pager = "document.querySelector('table + .pages, section + .pages')"
+        assert.match(await page.evaluate(`${pager}.querySelector('span').innerText`), range, view)
+        assert.ok((await page.evaluate<string>(`${pager}.previousElementSibling.innerText`)).includes(row), view)
+        await stage.picture(`pager${view}`)
+      }
+      await worker.close()
     })
 
     // This comes last, because the other work ends with the session.

@@ -1,4 +1,4 @@
-/** A member with every kind of work, its dashboard, and a crawler that finds the dashboard's views and actions. */
+/** An ensemble with every kind of work, its leader's dashboard, and a crawler that finds the dashboard's views and actions. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -38,6 +38,10 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
     range(250).map((number) => orders.submit(number, { id: `order-${number}`, group: `shop-${number % 30}` })),
   )
   await coord.jobs('letters').pause()
+  const operate = operatorCallOf(coord)
+  await operate('workAction', '/schedule/backup', 'pauseSchedule')
+  const [id] = (await coord.getChildren('/services/checkout')).children
+  await operate('workAction', '/services/checkout', 'drainInstance', { id })
   const tasks = coord.workers('/exports', { attempts: 1 })
   const exporter = await tasks.work((value, run) => (value === 'hang' ? hang(run) : assert.fail('no disk')), {
     capacity: 2,
@@ -45,6 +49,7 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
   exporter.on('failed', () => {})
   await (await tasks.submit('fail', { id: 'march' })).finished()
   await tasks.submit('hang', { id: 'april' })
+  await coord.setData('/', 'shop')
   const limits = await coord.cache('/limits')
   for (const max of [1, 2, 3]) await limits.set({ max })
   await until(
@@ -56,7 +61,9 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
     for (const { name } of await orders.groups()) await orders.group(name).cancel()
     await order.cancel()
     await Promise.all([hooks.group('globex').resume(), coord.jobs('letters').resume()])
-    for (const id of ['k-march', 'k-april']) await operatorCallOf(coord)('workAction', '/exports', 'cancelTask', { id })
+    await operate('workAction', '/schedule/backup', 'resumeSchedule')
+    await operate('workAction', '/services/checkout', 'resumeInstance', { id })
+    for (const id of ['k-march', 'k-april']) await operate('workAction', '/exports', 'cancelTask', { id })
     await Promise.all([worker.close(), exporter.close()])
   }
 }
@@ -65,11 +72,12 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
 async function createOthers(coord: Coord<unknown>): Promise<void> {
   await Promise.all(range(120).map((number) => coord.queue('/parcels').put(number)))
   await Promise.all(range(120).map((number) => coord.lock(`/locks/${number}`)))
-  const instance = await coord.services.register('checkout', { address: '127.0.0.1', port: 8080 })
-  await operatorCallOf(coord)('workAction', '/services/checkout', 'drainInstance', { id: instance.id })
+  await coord.services.register('checkout', { address: '127.0.0.1', port: 8080 })
   await coord.services.register('search', { address: '127.0.0.1', port: 8081 })
-  coord.schedule('report', { everyMs: 24 * hour }, () => {})
-  await until('the schedule exists', () => coord.exists('/schedule/report/record'))
+  for (const name of ['report', 'backup']) {
+    coord.schedule(name, { everyMs: 24 * hour }, () => {})
+    await until('the schedule exists', () => coord.exists(`/schedule/${name}/record`))
+  }
 }
 
 /** How the server answers: as the dashboard, with or without values, as a proxy without it, or as a login. */
@@ -87,6 +95,7 @@ export class Stage implements AsyncDisposable {
   readonly coord: Coord<unknown>
   url = ''
   page!: Page
+  readonly #followers: Coord<unknown>[] = []
   readonly #server = createServer()
   /** The dashboards by their option `values`. Each has a cache of answers. */
   readonly #dashboards = new Map<boolean, OperatorPage>()
@@ -118,6 +127,10 @@ export class Stage implements AsyncDisposable {
       sessionTimeoutMs: 60_000,
     } as const
     const stage = new Stage(await joinEnsemble(options))
+    const { member } = stage.coord
+    for (const name of ['shop-2', 'shop-3'])
+      stage.#followers.push(await joinEnsemble({ ...options, name, peers: [member.address] }))
+    await until('all members vote', () => member.members.filter(({ role }) => role === 'follower').length === 2)
     await createOthers(stage.coord)
     stage.url = `http://127.0.0.1:${await listenOn(stage.#server)}/`
     stage.page = await browser.open(stage.url)
@@ -213,6 +226,6 @@ export class Stage implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await closeServer(this.#server)
-    await this.coord.close({ timeoutMs: 0 })
+    await Promise.all([this.coord, ...this.#followers].map((coord) => coord.close({ timeoutMs: 0 })))
   }
 }

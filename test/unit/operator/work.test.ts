@@ -1,7 +1,7 @@
 /** The operator's view of recipes anywhere in the tree, and the actions on them. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
-import { Operator, type WorkAction } from '../../../lib/operator/index.ts'
+import { Operator, type PartOptions, type WorkAction } from '../../../lib/operator/index.ts'
 import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
 
 describe('the operator API for queues, schedules and tasks', () => {
@@ -18,6 +18,17 @@ describe('the operator API for queues, schedules and tasks', () => {
   })
 
   afterEach(() => ensemble[Symbol.asyncDispose]())
+
+  it('lists a page of the recipes of one kind, even beyond 1,000 siblings @slow', async () => {
+    const names = Array.from({ length: 1050 }, (_, index) => `/shelves/${1000 + index}`)
+    await ensemble.until(Promise.all(names.map((name) => a.queue(name).put(1))))
+    const list = async (part: PartOptions) => {
+      const { found, queues } = await ensemble.until(operator.work({ page: { kind: 'queue', ...part, limit: 2 } }))
+      return [found, ...queues.map(({ path }) => path)]
+    }
+    assert.deepEqual(await list({ from: 1049 }), [1050, '/shelves/2049'])
+    assert.deepEqual(await list({ search: 'S/204' }), [10, '/shelves/2040', '/shelves/2041'])
+  })
 
   it('lists queue items with their consumers and attempt counts', async () => {
     const mails = b.queue('/shop/mails')
