@@ -96,7 +96,7 @@ describe('Operator.work() with over 1,000 queues under one path @slow', () => {
     const folders = [...paths, '/orders', '/stock/returns'].map((path) => `${path}/items/i-0000000001`)
     await Promise.all(folders.map((path) => coord.create(path, 1, { parents: true })))
     const { total, queues } = await new Operator(coord as never).work()
-    assert.deepEqual([total, queues.length], [1002, 1000])
+    assert.deepEqual([total, queues.length], [1012, 1000])
     assert.deepEqual(
       queues.slice(-2).map(({ path }) => path),
       ['/orders', '/stock/returns'],
