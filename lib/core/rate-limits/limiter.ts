@@ -44,7 +44,7 @@ export class RateLimiter implements Decider<'limit'> {
     this.#serial = serial
     for (const refund of request.back) operation.refund(refund)
     const wanted = tree.hasQuotas ? request.items.filter(({ key }) => operation.isNew(key)).length : 0
-    let room = wanted > 0 ? this.#keys.roomAt(path, wanted, stamp.clockMs, tree) : Number.POSITIVE_INFINITY
+    let room = wanted > 0 ? this.#keys.roomAt(path, wanted, stamp, tree) : Number.POSITIVE_INFINITY
     const items = request.items.map(({ key, calls, usesReserve }) => {
       beginItem(context, usesReserve)
       const isNew = operation.isNew(key)

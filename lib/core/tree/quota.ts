@@ -7,9 +7,13 @@
  * *inner quota*, meaning a quota that a client has set inside its chroot. Nodes under an inner quota also count towards
  * the next enclosing quota, so the client cannot use a quota of its own to bypass the application's quota.
  *
+ * From feature level 12, a quota of the application that omits a hard limit has that of its enclosing quota. Its nodes
+ * count towards no other quota, so they would otherwise have no limit at all.
+ *
  * Usage is derived from the tree and updated with each change, so hard limits are enforced for every operation inside a
  * multi. (ZooKeeper checks a multi only against the previously committed usage.)
  */
+import { featureLevel, hasLevel12 } from '../features.ts'
 import { joinPath, parentOf } from './path.ts'
 import { PathIndex } from './path-index.ts'
 
@@ -201,6 +205,7 @@ export class QuotaTable {
   resume(quota: Quota): Quota {
     if (!quota.terms.isInner) this.#move(quota.path, minus(quota.usage))
     this.#quotas.set(quota.path, quota)
+    quota.table = this.#quotas
     return quota
   }
 
@@ -226,6 +231,11 @@ const sum = (a: QuotaUsage, b: QuotaUsage): QuotaUsage => ({
 })
 export const minus = ({ count, bytes }: QuotaUsage): QuotaUsage => ({ count: -count, bytes: -bytes })
 
+/** The stamp of the log entry that is being evaluated. */
+interface Leveled {
+  readonly level?: number | undefined
+}
+
 export class Quota {
   readonly path: string
   readonly terms: QuotaTerms
@@ -235,6 +245,8 @@ export class Quota {
    * they must be recounted.
    */
   keys: number | undefined
+  /** All quotas of the tree. */
+  table: PathIndex<Quota> | undefined
 
   constructor(path: string, terms: QuotaTerms, usage: QuotaUsage, keys?: number) {
     this.path = path
@@ -243,15 +255,24 @@ export class Quota {
     this.keys = keys
   }
 
+  /** Returns the quota's own hard limit, or else that of the nearest enclosing quota of the application that has one. */
+  hardLimit(name: 'hardCount' | 'hardBytes', { level = featureLevel }: Leveled): number {
+    const own = this.terms.limits[name]
+    if (own !== undefined || this.terms.isInner || !hasLevel12(level)) return own ?? Number.POSITIVE_INFINITY
+    const outer = this.table
+      ?.above(this.path)
+      .findLast(({ terms }) => !terms.isInner && terms.limits[name] !== undefined)
+    return outer?.terms.limits[name] ?? Number.POSITIVE_INFINITY
+  }
+
   /**
    * Whether this additional usage would exceed `factor` times a hard limit. Adding zero is always allowed, even above
    * the limit.
    */
-  rejects(more: QuotaUsage, factor = 1): boolean {
-    const { hardCount, hardBytes } = this.terms.limits
+  rejects(more: QuotaUsage, stamp: Leveled, factor = 1): boolean {
     return (
-      (more.count !== 0 && hardCount !== undefined && this.usage.count + more.count > factor * hardCount) ||
-      (more.bytes !== 0 && hardBytes !== undefined && this.usage.bytes + more.bytes > factor * hardBytes)
+      (more.count !== 0 && this.usage.count + more.count > factor * this.hardLimit('hardCount', stamp)) ||
+      (more.bytes !== 0 && this.usage.bytes + more.bytes > factor * this.hardLimit('hardBytes', stamp))
     )
   }
 

@@ -242,9 +242,10 @@ export function walkLimits(seed: number, steps: number): Readonly<Record<string,
       else if (!counted.has(key)) counted.set(key, answer.end)
     }
   }
-  /** Toggles a nested quota without a hard limit. Its keys do not count towards the enclosing quota. */
+  /** Toggles a nested quota with ample room. Its keys do not count towards the enclosing quota. */
   const changeQuotas = (): void => {
-    const node = { path: inner, data: undefined, mode: 'persistent', parents: true } as const
+    const data = new TextEncoder().encode(formatLimits({ hardCount: 1_000_000 }))
+    const node = { path: inner, data, mode: 'persistent', parents: true } as const
     if (chance(0.5)) log.write({ type: 'setData', path: limitsPathOf('/counted'), data: quota, version: -1 })
     else log.write(log.has(inner) ? { type: 'delete', path: inner, version: -1 } : { type: 'create', ...node })
     totals.quotas += 1

@@ -193,9 +193,13 @@ export class ModelTree {
   /** Whether `more` exceeds the quota. An amount of zero never does, nor an amount that the same multi has freed. */
   #exceeds(quota: string, more: Amount): boolean {
     if (quota === '') return false
-    const text = new TextDecoder().decode(this.#nodes.get(limitsOf(quota))?.data)
-    const limit = (name: string): number =>
-      Number(new RegExp(`${name}=(\\d+)`).exec(text)?.[1] ?? Number.POSITIVE_INFINITY)
+    // A quota that omits a limit has that of its enclosing quota.
+    const limit = (name: string, at = quota): number => {
+      if (at === '') return Number.POSITIVE_INFINITY
+      const text = new TextDecoder().decode(this.#nodes.get(limitsOf(at))?.data)
+      const outer = this.#quotaOf(at.slice(0, at.lastIndexOf('/')))
+      return Number(new RegExp(`${name}=(\\d+)`).exec(text)?.[1] ?? limit(name, outer))
+    }
     const { count, bytes } = this.used(quota)
     const freed = this.#freed.get(quota) ?? { count: 0, bytes: 0 }
     const left = { count: freed.count - more.count, bytes: freed.bytes - Math.max(0, more.bytes) }
