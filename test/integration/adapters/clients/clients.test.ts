@@ -194,18 +194,26 @@ describe('serveClients', () => {
   }
   const authenticate = (_request: unknown, token: string | undefined) => grants[token ?? '']
 
-  it('rejects a client behind a TCP proxy of its own account, if it has no authenticate callback', () =>
+  it('admits a client behind a TCP proxy without authenticate only if it can read the local credential', () =>
     served({}, async (address) => {
       const { port } = new URL(address)
-      const proxy = createSocketServer((socket) => {
-        pipeline(socket, connectSocket(Number(port), '127.0.0.1'), socket, () => {})
+      let isRemote = false
+      const proxy = createSocketServer((near) => {
+        const far = connectSocket(Number(port), '127.0.0.1')
+        // A client on another machine finds no file for the port that the member names.
+        const hide = (text: string): string => (isRemote ? text.replace(`-port: ${port}`, '-port: 1') : text)
+        far.on('data', (data) => near.write(hide(data.toString('latin1')), 'latin1')).on('close', () => near.end())
+        pipeline(near, far, () => {})
       })
       await listenOn(proxy)
-      const proxied = connect(address.replace(port, `${portOf(proxy)}`)).then((client) => client.close())
-      await assert.rejects(
-        proxied.finally(() => proxy.close()),
-        { code: 'COORD_AUTH_FAILED', message: /without a proxy or tunnel/ },
-      )
+      const tryProxy = async () => (await connect(address.replace(port, `${portOf(proxy)}`))).close()
+      try {
+        await tryProxy()
+        isRemote = true
+        await assert.rejects(tryProxy(), { code: 'COORD_AUTH_FAILED', message: /no valid local credential/ })
+      } finally {
+        proxy.close()
+      }
     }))
 
   it('does not match an ip ACL entry against the proxy’s address when a client connects through a proxy', () =>
