@@ -37,7 +37,7 @@ async function acceptedCount(write: Write, outer: object, compatibleWith?: '0.13
 describe('a nested quota', () => {
   for (const [name, write] of Object.entries(writes))
     for (const outer of [{ hardCount: 10 }, { hardBytes: 10_000 }])
-      it(`has the ${Object.keys(outer)} of its enclosing quota for ${name}, from feature level 12`, async () => {
+      it(`has the ${Object.keys(outer).join()} of its enclosing quota for ${name}, from feature level 12`, async () => {
         const count = await acceptedCount(write, outer)
         assert.ok(count > 0 && count < 10, `${count}`)
         assert.equal(await acceptedCount(write, outer, '0.13.0'), 30)
