@@ -92,23 +92,23 @@ export async function runBreadth(args: readonly string[]): Promise<boolean> {
   const actor = compileActor()
   const results: Result[] = []
   const failed = new Set<string>()
+  const names = rows.map(({ name }) => name)
   for (const trial of plan) {
-    const {
-      row: { name },
-      size,
-    } = trial
+    const { name } = trial.row
     const found = await resultsOf(trial, starts, (side, via) =>
-      runActor(actor, { name, side, size, via, isSmoke, installed }),
+      runActor(actor, { name, side, size: trial.size, via, isSmoke, installed }),
     )
     console.error(`${name}: ${found?.map((result) => rounded(ratioOf(result))).join(', ') ?? 'FAILED'}`)
-    if (found === undefined) failed.add(name)
-    else results.push(...found)
+    if (found === undefined) {
+      failed.add(name)
+      continue
+    }
+    results.push(...found)
+    // Store each row at once, so that an interrupted run can be completed by naming the other rows.
+    if (publish)
+      writeBreadth(resultsFolder, names, { machine, starts, results: found.map((result) => ({ ...result, commit })) })
   }
   console.log(`\n${resultsText(results)}\n\n${machine}`)
-  if (publish) {
-    const names = rows.map(({ name }) => name)
-    writeBreadth(resultsFolder, names, { machine, starts, results: results.map((result) => ({ ...result, commit })) })
-    writePages()
-  }
-  return failed.size === 0 || fail(`these rows have failed, and are not in the results: ${[...failed].join(' ')}`)
+  if (publish) writePages()
+  return failed.size === 0 || fail(`these rows have failed: ${[...failed].join(' ')}`)
 }
