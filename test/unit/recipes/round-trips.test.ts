@@ -99,12 +99,12 @@ const walking =
   }
 
 const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number, BulkCall]>> = {
-  publish: [10, 11, publishing((name) => name)],
-  'publish below a/b': [13, 14, publishing((name) => `a/b/${name}`)],
-  'publish with a folder per key': [11, 17, publishing((name) => `${name}/a`)],
+  publish: [8, 9, publishing((name) => name)],
+  'publish below a/b': [11, 12, publishing((name) => `a/b/${name}`)],
+  'publish with a folder per key': [9, 15, publishing((name) => `${name}/a`)],
   'rollback of removed keys': [
+    8,
     10,
-    12,
     async (client, names) => {
       const config = await client.treeCache('/c')
       for (const value of [1, undefined]) await config.publish(valuesOf(names, value))
@@ -112,8 +112,8 @@ const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number
     },
   ],
   completeRollOut: [
-    8,
-    9,
+    6,
+    7,
     async (client, names) => {
       const config = await client.treeCache('/c')
       await config.rollOut(valuesOf(names, 1), { percent: 50 })
