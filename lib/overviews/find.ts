@@ -4,7 +4,9 @@
  */
 
 import type { RecipeSession } from '../api/recipe-context.ts'
+import { pushAll } from '../base/arrays.ts'
 import { ignoring } from '../base/errors.ts'
+import type { Branch } from '../ports/operating.ts'
 import { listChildren, statsIn } from '../recipes/common/parents.ts'
 import { below, isUniqueName, nameOf, parentOf } from '../recipes/common/paths.ts'
 import { historyName, rollOutName } from '../recipes/config/revision-records.ts'
@@ -58,6 +60,18 @@ export async function* findWork(
       onCutOff?.()
       return []
     }
+    // A search of the local replica skips the nodes that cannot be recipes. It counts no visits, so it must be unlimited.
+    const candidates =
+      after === undefined &&
+      visitsMax === Number.POSITIVE_INFINITY &&
+      (await session.findBranches?.(path, needsListing))
+    if (candidates && candidates[0] !== path) {
+      pushAll(
+        parents,
+        candidates.map((candidate) => ({ path: candidate })),
+      )
+      return []
+    }
     const listing = listChildren(session, path, { after, limit: childrenMax + 1 })
     const names = (await listing.catch(ignoring('COORD_NO_AUTH'))) ?? []
     const children = names.slice(0, childrenMax)
@@ -100,6 +114,13 @@ function innerOf(kind: WorkKind | undefined, children: readonly string[]): reado
 
 const queueNodeNames = Object.values(queuePathsOf('/')).map(nameOf)
 const workersNodeNames = Object.values(pathsOf('/')).map(nameOf)
+
+/** The children that `kindOf` and `innerOf` look for. */
+const tellingNames = [historyName, rollOutName, 'record', 'inbox', 'delayed', 'taken', 'items', 'zookeeper']
+
+/** Whether a node may be a recipe, or has more children than the search inspects at a time. */
+const needsListing = (path: string, { parents, hasChild }: Branch): boolean =>
+  parents.length > childrenMax || tellingNames.some(hasChild) || ['jobs', 'services'].includes(nameOf(parentOf(path)))
 
 async function kindOf(
   session: RecipeSession,

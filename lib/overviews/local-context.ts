@@ -2,17 +2,18 @@
  * A read-only recipe context over a member's local replica. It needs no session, so operators can inspect recipes
  * without a quorum and regardless of ACLs.
  */
-import { yieldIfNeeded } from '../api/events/slices.ts'
+import { inSlices, yieldIfNeeded } from '../api/events/slices.ts'
 import { type RecipeContext, type RecipeSession, uniqueName } from '../api/recipe-context.ts'
 import { codecOf } from '../api/values/values.ts'
 import type { ChildrenOptions, ReadRequest } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import type { IndexRead } from '../core/jobs/index-reads.ts'
 import type { OperatedNode, Operating } from '../ports/operating.ts'
+import { below } from '../recipes/common/paths.ts'
 
 type Reads = Pick<
   RecipeSession,
-  'exists' | 'getData' | 'getChildren' | 'getMode' | 'getAcl' | 'multiRead' | 'getJobIndex'
+  'exists' | 'getData' | 'getChildren' | 'getMode' | 'getAcl' | 'multiRead' | 'getJobIndex' | 'findBranches'
 >
 
 export function localContext(operating: Operating, root = ''): RecipeContext {
@@ -84,10 +85,22 @@ function readsOf(operating: Operating): Reads {
     while (!operating.sortChildren(args[0]))
     return reads.getChildren(...args)
   }
+  const findBranches: Reads['findBranches'] = async (root, isSought) => {
+    const found: string[] = []
+    // The list grows during the loop.
+    const paths = [root]
+    await inSlices(operating.clock, paths, (path) => {
+      const branch = operating.branch(path)
+      if (branch !== undefined && isSought(path, branch)) found.push(path)
+      else for (const name of branch?.parents ?? []) paths.push(below(path, name))
+    })
+    return found
+  }
   const all = Object.fromEntries(Object.entries(reads).map(([name, read]) => [name, yielding(read)]))
   return {
     ...all,
     getChildren,
+    findBranches,
     get level() {
       return operating.level
     },
