@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { duePrefixOf, isItem } from '../../../lib/core/queues/protocol.ts'
 import { bytes } from '../../unit/core/tree/fixture.ts'
+import { walk } from '../../unit/core/tree/state.ts'
 import type { Writer } from './writer.ts'
 
 export function putItems(writer: Writer): void {
@@ -22,6 +23,8 @@ export function claimItem(writer: Writer): void {
   const free = items.filter(
     (name) => isItem(name) && !taken.includes(name) && tree.find(`/queue/items/${name}`)?.numChildren === 0,
   )
+  // The entry first deletes the expired nodes, which can free an item.
+  const mayExpire = [...walk(tree, '/queue')].some(({ node }) => node.mode === 'ttl')
   const after = random.chance(0.2) ? random.pick([...items, 'z']) : undefined
   const answer = writer.decide('/queue', {
     of: 'claim',
@@ -36,10 +39,10 @@ export function claimItem(writer: Writer): void {
   const { name, token } = answer
   if (name === undefined) return
   writer.outcomes.add('claimed')
-  assert.ok(free.includes(name))
+  assert.ok(mayExpire ? items.includes(name) : free.includes(name))
   const markers = [`/queue/items/${name}/taken`, `/queue/taken/${name}`]
   for (const marker of markers) assert.equal(tree.find(marker)?.czxid, token)
-  if (after === undefined && taken.every((marker) => items.includes(marker))) assert.equal(name, free[0])
+  if (!mayExpire && after === undefined && taken.every((marker) => items.includes(marker))) assert.equal(name, free[0])
   // The consumer finishes the item, releases it or keeps it.
   const deleted = random.pick([[...markers, `/queue/items/${name}`], markers, []])
   for (const path of deleted) writer.write({ type: 'delete', path, version: -1 })

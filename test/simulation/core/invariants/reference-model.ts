@@ -17,7 +17,7 @@ export class ReferenceModel implements Invariant {
   readonly #model = new ModelEnsemble()
   /** The model's result for each entry. */
   readonly #answers = new Map<Zxid, string>()
-  /** The nodes each entry changed, in order, as watches see them. */
+  /** The feature level of each entry, and the nodes that it changed, in order, as watches see them. */
   readonly #changes = new Map<Zxid, string>()
   #last: Zxid = zxidZero
 
@@ -31,13 +31,13 @@ export class ReferenceModel implements Invariant {
     if (result.type === 'error' && changes.length > 0) {
       throw new Violation('ReferenceModel', `${formatZxid(stamp.zxid)} fails and changes ${changes[0]?.path}`)
     }
-    const changed = digestOf([changes])
+    const changed = digestOf([stamp.level, changes])
     const known = this.#changes.get(stamp.zxid)
     this.#changes.set(stamp.zxid, known ?? changed)
     if (known !== undefined && known !== changed) {
       throw new Violation(
         'ReferenceModel',
-        `${member.name} changes other nodes, or in another order, at ${formatZxid(stamp.zxid)}`,
+        `${member.name} changes other nodes, in another order or at another feature level at ${formatZxid(stamp.zxid)}`,
       )
     }
     if (this.#answers.get(stamp.zxid) === digestOf([result])) return

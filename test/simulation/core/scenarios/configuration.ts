@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { featureLevel, oldestCompatibleLevel } from '../../../../lib/core/features.ts'
 import type { MembershipOutcome } from '../../../../lib/core/zab/membership/membership-request.ts'
+import type { CoreWorld } from '../core-world.ts'
 import { settle } from '../run-seed.ts'
 import type { SimMember } from '../sim-member.ts'
 import { specsOf } from '../specs.ts'
@@ -24,6 +25,9 @@ import {
 } from '../stage.ts'
 import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
+
+const isRising = ({ leader }: CoreWorld): boolean =>
+  leader?.peer?.zab.configurations.pending?.configuration.features === 12
 
 export const configuration: readonly Scenario[] = [
   {
@@ -332,6 +336,33 @@ export const configuration: readonly Scenario[] = [
         assert.deepEqual(away.refusals, [])
         writeAt(world, away)
       }
+    },
+  },
+  {
+    title: 'members that crash at any step while the feature level rises apply each entry at the same level',
+    play() {
+      for (const victims of ['leader', 'follower', 'all'] as const)
+        for (let steps = 0; steps < 40; steps += 2) {
+          const specs = durable(3).map((spec) => ({ ...spec, features: 11 }))
+          const [world] = serving(specs, { seed: steps, checkpointEvery: 2 })
+          for (const member of world.members) {
+            submitAt(world, world.leader as SimMember, 2)
+            Object.assign(member.spec, { features: 12 })
+            restart(member)
+            assert.ok(world.runFor(10_000, () => world.isServing() || isRising(world)))
+          }
+          assert.ok(world.runFor(10_000, () => isRising(world)))
+          const leader = world.leader as SimMember
+          const crashAt = world.steps + steps
+          leader.host.openSession(30_000)
+          world.runFor(1000, () => world.steps >= crashAt)
+          const crashed = { leader: [leader], follower: others(world, leader).slice(0, 1), all: world.members }[victims]
+          for (const member of crashed) member.crash()
+          world.runFor(steps % 4 === 0 ? 0 : 3000)
+          for (const member of crashed) member.start()
+          assert.ok(world.runFor(10_000, () => world.isServing() && world.leader?.peer?.zab.level === 12))
+          settle(world)
+        }
     },
   },
   {
