@@ -143,6 +143,26 @@ class Walk {
     }
   }
 
+  /** One entry removes dead letters for the quota and for room. Only one replica has been short of room before. */
+  removeForBothReasons(): void {
+    const submit = (root: string, count: number): void => {
+      const job = { data: bytes(`{"key":"${this.#newKey()}"}\n`), replaces: false, keptMs: 0 }
+      this.#decide(root, { add: Array.from({ length: count }, (_, index) => ({ ...job, name: `${index}` })) })
+    }
+    const failing = ['/shop/jobs/a', '/jobs/d']
+    for (const root of failing) {
+      submit(root, 1)
+      this.#fail(root)
+      this.#clockMs += 1
+    }
+    this.#pressure = pressure
+    this.#create('/other')
+    this.#other = restored(this.#state)
+    this.#clockMs += week
+    submit('/shop/jobs/b', 40)
+    for (const root of failing) assert.deepEqual(this.#namesIn(`${root}/failed`), [])
+  }
+
   step(): void {
     const random = this.#random
     const root = random.pick(roots)
@@ -160,6 +180,10 @@ class Walk {
 }
 
 describe('the dead letters of several job queues @slow', () => {
+  it('are removed alike on a restored replica if a quota and a budget run low in the same entry', () => {
+    new Walk(1).removeForBothReasons()
+  })
+
   it('are removed alike on all replicas, only when they are old, and together with their steps', () => {
     const reached = new Set<string>()
     const first = firstSeed()
