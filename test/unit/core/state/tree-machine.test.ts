@@ -3,7 +3,7 @@ import { zxidZero } from '../../../../lib/base/zxid.ts'
 import { TreeMachine, type TreeMachineContext } from '../../../../lib/core/state/tree-machine.ts'
 import type { Operation } from '../../../../lib/core/tree/operation.ts'
 import { formatLimits, limitsPathOf } from '../../../../lib/core/tree/quota.ts'
-import type { Batch } from '../../../../lib/core/zab/batch.ts'
+import { type Batch, batchChangesMax } from '../../../../lib/core/zab/batch.ts'
 import { alice, bytes, check, create, Fixture, setData, stampOf } from '../tree/fixture.ts'
 
 const nodes = 2000
@@ -69,6 +69,35 @@ describe('applying a log entry with many changes @slow', () => {
       return true
     })
     assert.ok(looks > nodes / 100 && looks < nodes / 5, `${looks}`)
+  })
+})
+
+describe('the rise to feature level 12', () => {
+  it('indexes a long job queue again without waiting for a write, in its own batch and over several turns', () => {
+    const fixture = new Fixture()
+    fixture.level = 11
+    fixture.create('/jobs')
+    const job = { data: bytes('{}\n'), replaces: false, keptMs: 0 }
+    const add = Array.from({ length: nodes }, (_, index) => ({ ...job, name: `${index}` }))
+    fixture.do({ type: 'decide', path: '/jobs', request: { of: 'jobs', add, worker: '', end: [] } })
+    const { state } = fixture
+    const { jobs } = state.deciders
+    const dispatch = { type: 'reap', path: '/jobs', czxid: zxidZero } as const
+    let level = 11
+    const machine = machineOf(fixture, { levelAt: () => level })
+    const configure = (): unknown =>
+      state.publishConfiguration({ ...stampOf(Number(state.lastZxid) + 1), level }, bytes(''))
+    configure()
+    assert.deepEqual([jobs.due(state.clockMs), machine.changesOf(dispatch)], [[], 1])
+    level = 12
+    configure()
+    assert.deepEqual(jobs.due(state.clockMs), ['/jobs'])
+    assert.ok(machine.changesOf(dispatch) > batchChangesMax)
+    const batch = nextBatch(fixture, [dispatch])
+    let turns = 0
+    for (; machine.lastZxid !== batch.first; turns += 1) machine.deliver(batch, changesPerTurn)
+    assert.ok(turns >= nodes / changesPerTurn, `${turns}`)
+    assert.deepEqual([jobs.due(state.clockMs), machine.changesOf(dispatch)], [[], 1])
   })
 })
 
