@@ -47,9 +47,15 @@ export async function createWaiter(...args: Parameters<typeof createSequential>)
   throw sequenceEndError(queuePath)
 }
 
+/** A guess at a new node's sequence number, with which the node is watched in the round trip of its create. */
+export interface Expectation {
+  readonly sequence: number
+  /** Called with the node's probable path, right behind the create. */
+  readonly onSent?: ((path: string) => void) | undefined
+}
+
 interface SequentialOptions extends Partial<Pick<WaiterKind, 'suffix' | 'tag'>> {
-  /** The probable sequence number, with which the node is watched in the round trip of its create. */
-  readonly expected?: number | undefined
+  readonly expected?: Expectation | undefined
 }
 
 /** Creates an ephemeral sequential node with a unique prefix. On failure, removes any node that was created. */
@@ -67,11 +73,12 @@ export async function createSequential(
   try {
     const options = { mode: 'ephemeral-sequential', signal } as const
     const created = createIn(context, session, queuePath, id + suffix, data, options)
-    const name = expected === undefined ? undefined : id + suffix + `${expected}`.padStart(10, '0')
-    const early = name === undefined ? undefined : watchEarly(session, below(queuePath, name))
+    const probable = expected && below(queuePath, id + suffix + `${expected.sequence}`.padStart(10, '0'))
+    if (probable !== undefined) expected?.onSent?.(probable)
+    const early = probable === undefined ? undefined : watchEarly(session, probable)
     const { path, stat } = await created
     const sequence = Number(nameOf(path).slice(id.length + suffix.length))
-    const earlyWatch = sequence === expected ? early : undefined
+    const earlyWatch = path === probable ? early : undefined
     return { session, path, sequence, token: stat.czxid, earlyWatch, leave: () => deleteOwn(context, session, path) }
   } catch (error) {
     // Delete the waiter node in case it was created despite the error, or the request is still in flight. An orphaned

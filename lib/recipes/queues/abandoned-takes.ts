@@ -8,7 +8,7 @@
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { Shared } from '../common/shared.ts'
 import { trackCleanup } from '../locks/cleanups.ts'
-import { withFront } from './queue-front.ts'
+import { forgetNames } from './queue-front.ts'
 import type { QueueItem } from './queue-item.ts'
 
 /** A take whose claim has been sent. */
@@ -48,7 +48,7 @@ export function abandonTake(
     endOffer()
     await undo()
     // The cached names no longer include the item.
-    await withFront(session, items, async (front) => front.clear())
+    forgetNames(session, items)
   }
   const settled = take.item.then(
     (item) => settle(() => item?.withdraw()),

@@ -1,0 +1,95 @@
+/** What it costs to pass a permit, a lock or a value from one remote client to another. */
+import assert from 'node:assert/strict'
+import type { Client, Coord, Lock } from '../../../lib/index.ts'
+import { testWith } from '../../support/with-fixture.ts'
+import { VirtualFleet } from '../remote/fleet.ts'
+
+const oneWayMs = 5
+const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
+
+const test = testWith(async () => {
+  const join = { valueEncoding: 'json' } as const
+  const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs }, join })
+  const sent = { frames: 0 }
+  const connect = (): Client<number> =>
+    fleet.connect<number>({
+      ...join,
+      misspeak: (frame) => {
+        if (frame.calls.length > 0) sent.frames += 1
+        return frame
+      },
+    }).client
+  const clients = [connect(), connect(), connect(), connect(), connect()] as const
+  await fleet.until(Promise.all(clients.map((client) => client.sync())))
+  const roundTripsOf = async (work: () => Promise<unknown>): Promise<number> => {
+    const since = fleet.now
+    return await fleet.until(work().then(() => Math.round((fleet.now - since) / (2 * oneWayMs))))
+  }
+  const coord = fleet.machine.coord as Coord<number>
+  return { fleet, coord, clients, sent, roundTripsOf, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
+})
+
+describe('a hand-over', () => {
+  test('of a lock takes as long for the last waiter as for the first', async ({ fleet, clients, roundTripsOf }) => {
+    const locks: Promise<Lock>[] = []
+    for (const client of clients) {
+      locks.push(client.lock('/l'))
+      await fleet.advance(50)
+    }
+    const counts: number[] = []
+    for (const [index, next] of locks.slice(1).entries())
+      counts.push(await roundTripsOf(async () => Promise.all([(await locks[index])?.release(), next])))
+    assert.deepEqual(counts, [3, 3, 3, 3])
+  })
+
+  test('of a permit creates the lease and leaves the wait queue together', async ({ fleet, clients, roundTripsOf }) => {
+    const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
+    const next = clients[1].semaphore('/s', 1).acquire()
+    await fleet.advance(100)
+    assert.equal(await roundTripsOf(() => Promise.all([held.release(), next])), 3)
+    assert.deepEqual((await fleet.until(clients[0].getChildren('/s/line'))).children, [])
+  })
+
+  test('of a permit keeps the place of a waiter that loses a race', async ({ fleet, coord, clients }) => {
+    const held = await fleet.until(coord.semaphore('/s', 1).acquire())
+    const order: number[] = []
+    const use = async (index: 0 | 1): Promise<void> => {
+      await using _lease = await clients[index].semaphore('/s', 1).acquire()
+      order.push(index)
+    }
+    const first = use(0)
+    await fleet.advance(100)
+    const second = use(1)
+    await fleet.advance(100)
+    await fleet.until(held.release())
+    // The first waiter has read that the permit is free, and its create is on the way.
+    await fleet.advance(3 * oneWayMs + 1)
+    const rival = await fleet.until(coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }))
+    await fleet.advance(100)
+    assert.deepEqual(order, [])
+    await fleet.until(Promise.all([coord.delete(rival), first, second]))
+    assert.deepEqual(order, [0, 1])
+  })
+
+  test("of values serves a session's waiting consumers together", async ({ fleet, clients, roundTripsOf }) => {
+    const taken = Promise.all(range(20).map(() => clients[0].synchronousQueue('/c').take()))
+    await fleet.advance(200)
+    const puts = () => Promise.all(range(20).map((value) => clients[1].synchronousQueue('/c').put(value)))
+    const count = await roundTripsOf(puts)
+    assert.ok(count <= 12, `${count} round trips`)
+    assert.deepEqual(await fleet.until(taken), range(20))
+  })
+})
+
+describe('the calls that one frame of replies causes', () => {
+  test('share a frame', async ({ fleet, clients: [client], sent }) => {
+    const writeTwice = async (microtasks: number): Promise<void> => {
+      await client.setData('/', 1)
+      for (const _ of range(microtasks)) await Promise.resolve()
+      await client.setData('/', 2)
+    }
+    const before = sent.frames
+    await fleet.until(Promise.all([0, 5, 10, 15].map(writeTwice)))
+    assert.equal(sent.frames - before, 2)
+  })
+})
