@@ -340,6 +340,7 @@ export const configuration: readonly Scenario[] = [
   },
   {
     title: 'members that crash at any step while the feature level rises apply each entry at the same level',
+    isLong: true,
     play() {
       for (const victims of ['leader', 'follower', 'all'] as const)
         for (let steps = 0; steps < 40; steps += 2) {
