@@ -77,9 +77,11 @@ describe('the rise to feature level 12', () => {
     const fixture = new Fixture()
     fixture.level = 11
     fixture.create('/jobs')
-    const job = { data: bytes('{}\n'), replaces: false, keptMs: 0 }
+    const key = 'a'.repeat(32)
+    const job = { data: bytes(`{"key":"${key}"}\n`), replaces: false, keptMs: 0 }
     const add = Array.from({ length: nodes }, (_, index) => ({ ...job, name: `${index}` }))
     fixture.do({ type: 'decide', path: '/jobs', request: { of: 'jobs', add, worker: '', end: [] } })
+    fixture.multi(create('/jobs/steps'), ...add.map(({ name }) => create(`/jobs/steps/${name}@${key}`)))
     const { state } = fixture
     const { jobs } = state.deciders
     const dispatch = { type: 'reap', path: '/jobs', czxid: zxidZero } as const
@@ -94,9 +96,17 @@ describe('the rise to feature level 12', () => {
     assert.deepEqual(jobs.due(state.clockMs), ['/jobs'])
     assert.ok(machine.changesOf(dispatch) > batchChangesMax)
     const batch = nextBatch(fixture, [dispatch])
-    let turns = 0
-    for (; machine.lastZxid !== batch.first; turns += 1) machine.deliver(batch, changesPerTurn)
-    assert.ok(turns >= nodes / changesPerTurn, `${turns}`)
+    const childOf = state.tree.childOf.bind(state.tree)
+    let lookups = 0
+    state.tree.childOf = (parent, name) => {
+      lookups += 1
+      return childOf(parent, name)
+    }
+    for (; machine.lastZxid !== batch.first; lookups = 0) {
+      machine.deliver(batch, 50)
+      assert.ok(lookups < nodes / 2, `one turn has looked up ${lookups} nodes`)
+    }
+    assert.equal(state.tree.existing('/jobs/steps').numChildren, nodes)
     assert.deepEqual([jobs.due(state.clockMs), machine.changesOf(dispatch)], [[], 1])
   })
 })
