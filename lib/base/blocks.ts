@@ -58,8 +58,8 @@ export class Blocks<T extends Uint8Array = Uint8Array> {
     if (block.held > 0) return
     block.used = 0
     const isUseful = block.bytes.length >= this.#length / 2 && block.bytes.length <= reusedBytesMax
-    if (block === this.#last) this.#last = isUseful ? block : undefined
-    else if (isUseful && this.#spares.push(block) > sparesMax) this.#spares.shift()
+    if (block === this.#last) this.#last = undefined
+    if (isUseful && this.#spares.push(block) > sparesMax) this.#spares.shift()
   }
 
   #withRoom(length: number): Block<T> {

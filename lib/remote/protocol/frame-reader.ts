@@ -68,20 +68,27 @@ export class FrameReader {
 
   #take(length: number): Buffer {
     this.#buffered -= length
-    const first = this.#chunks[0]
-    if (first === undefined || length === 0) return Buffer.alloc(0)
-    if (first.length > length) {
-      this.#chunks[0] = first.subarray(length)
-      return first.subarray(0, length)
+    if (length === 0) return Buffer.alloc(0)
+    const first = this.#takeFromChunk(length)
+    if (first.length === length) return first
+    // Join only this frame's bytes, so that a view of the frame keeps nothing else in memory.
+    const parts = [first]
+    for (let left = length - first.length; left > 0; ) {
+      const part = this.#takeFromChunk(left)
+      parts.push(part)
+      left -= part.length
     }
-    if (first.length === length) {
-      this.#chunks.shift()
-      this.#newChunks = Math.min(this.#newChunks, this.#chunks.length)
-      return first
+    return Buffer.concat(parts, length)
+  }
+
+  #takeFromChunk(lengthMax: number): Buffer {
+    const chunk = this.#chunks[0] as Buffer
+    if (chunk.length > lengthMax) {
+      this.#chunks[0] = chunk.subarray(lengthMax)
+      return chunk.subarray(0, lengthMax)
     }
-    const all = Buffer.concat(this.#chunks)
-    this.#chunks = all.length > length ? [all.subarray(length)] : []
-    this.#newChunks = 0
-    return all.subarray(0, length)
+    this.#chunks.shift()
+    this.#newChunks = Math.min(this.#newChunks, this.#chunks.length)
+    return chunk
   }
 }

@@ -49,7 +49,7 @@ describe('schema-driven message decoding @slow', () => {
 
   it('copies a value that would keep much of the padding of its message in memory', () => {
     const call = { ...write, operation: { type: 'setData', path: '/', data: new Uint8Array(100_000), version: -1 } }
-    const shares = [0, 400_000].map((padding) => {
+    const shares = [0, 30_000].map((padding) => {
       const bytes = valueToBytes(frame([call], { padding: new Uint8Array(padding) }))
       return (inSteps(bytes).value as { calls: [typeof call] }).calls[0].operation.data.buffer === bytes.buffer
     })
