@@ -44,7 +44,7 @@ export class SessionStreams {
   onItem({ stream, events, through, merged, staysPulled, lagging }: Extract<SessionItem, { kind: 'stream' }>): void {
     if (lagging === undefined) {
       if (this.#sinks.has(stream)) this.#watermark.uncover(stream)
-      this.#sinks.get(stream)?.onEvents(events, through, staysPulled)
+      this.#sinks.get(stream)?.onEvents(events, through, merged, staysPulled)
       return
     }
     const skipped = [...lagging, ...this.#opening]

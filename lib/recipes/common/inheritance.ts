@@ -3,7 +3,7 @@ import { canDecide } from '../../api/feature-level.ts'
 import type { RecipeSession } from '../../api/recipe-context.ts'
 import { hasLevel12 } from '../../core/features.ts'
 
-const isCurrent = (session: RecipeSession): boolean => typeof session.getAclWithOrigin === 'function'
+const isCurrent = (session: RecipeSession): boolean => typeof session.getJobIndex === 'function'
 
 /** Whether the session can send the requests of feature level 12. */
 export const usesLevel12 = (session: RecipeSession): boolean => isCurrent(session) && hasLevel12(session.level)
@@ -17,6 +17,6 @@ export async function readAclWithOrigin(
   path: string,
   signal: AbortSignal | undefined,
 ): ReturnType<RecipeSession['getAclWithOrigin']> {
-  if (isCurrent(session)) return session.getAclWithOrigin(path, { signal })
+  if (typeof session.getAclWithOrigin === 'function') return session.getAclWithOrigin(path, { signal })
   return { ...(await session.getAcl(path, { signal })), inheritedLevels: 0 }
 }

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import * as zooKeeper from '../../../adapters/zookeeper/index.ts'
 import { type Client, type Coord, joinEnsemble } from '../../../lib/index.ts'
+import { jobs } from '../../../lib/recipes/index.ts'
 import { installed, lastRelease, releasedWithClients } from '../../released/build.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
@@ -100,5 +101,19 @@ describe('ordered jobs', () => {
     await (await hooks.submit('plain')).result()
     assert.deepEqual(ran, ['plain'])
     await assert.rejects(hooks.submit('x', { orderKey: 'a' }), { code: 'COORD_UNIMPLEMENTED', message: /ZooKeeper/ })
+  })
+})
+
+describe('the function jobs() on a client of the last release, at feature level 12', () => {
+  it('reads its queue, and rejects the new features with an explanation', async () => {
+    await using coord = await joinEnsemble({ ...options })
+    await using server = await serveClients(coord, { port: 0 })
+    await using client = await (await releasedWithClients(lastRelease)).connect(server.address, options)
+    const hooks = jobs(client, 'hooks')
+    const job = await hooks.submit('paid')
+    assert.deepEqual(await hooks.counts(), { waiting: 1, running: 0, failed: 0 })
+    assert.equal((await job.status())?.state, 'waiting')
+    assert.equal((await hooks.list('waiting')).length, 1)
+    await assert.rejects(hooks.groups(), { code: 'COORD_UNIMPLEMENTED', message: /this client/ })
   })
 })
