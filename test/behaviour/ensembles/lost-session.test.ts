@@ -67,14 +67,13 @@ for (const [mode, sessionFactoryFor] of Object.entries({ embedded: undefined, re
         let abortedAt = Number.NaN
         const path = await ensemble.until(
           new Promise<string>((resolve) => {
-            const working = coord.withLock('/lock', (lock) => {
+            void coord.withLock('/lock', (lock) => {
               lock.signal.addEventListener('abort', () => {
                 abortedAt = ensemble.now
               })
               resolve(lock.path)
               return once(lock.signal, 'abort').then(() => ensemble.sleep(cleanupMs))
             })
-            void working.catch(ignoring('COORD_LOCK_LOST'))
           }),
         )
         let freedAt = Number.NaN
