@@ -1,65 +1,59 @@
-/** A connected client keeps its access only while `authenticate` confirms it. */
+/** `authenticate` runs once for each connection, until the application makes its clients connect again. */
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { joinEnsemble } from 'embedded-coord'
 import { type ClientGrant, serveClients } from 'embedded-coord/adapters/clients'
 import { connect } from 'embedded-coord/client'
-import { createTestEnsemble } from 'embedded-coord/testing'
-import { recheckGrant } from '../../../../adapters/clients/recheck.ts'
-import { fullGrant } from '../../../../lib/remote/server/grant.ts'
 import { until } from '../../../support/until.ts'
 
-describe('the grant of a connected client', () => {
-  it('follows authenticate, and the session survives a new token', async () => {
-    await using coord = await joinEnsemble({ sessionTimeoutMs: 100_000 })
-    const { clock } = coord.hosting
-    const setTimer = clock.setTimer.bind(clock)
-    // Shortens the minute between two checks.
-    clock.setTimer = (ms, act) => setTimer(ms === 60_000 && new Error().stack?.includes('recheck') ? 20 : ms, act)
-    const grants = new Map<string | undefined, ClientGrant>([['first', { access: 'write' }]])
-    const authenticate = mock.fn((_: unknown, token: string | undefined) => grants.get(token))
-    const { address } = await serveClients(coord, { port: 0, authenticate })
-    const token = mock.fn(() => [...grants.keys()].at(-1) ?? 'revoked')
-    const client = await connect(address, { token, sessionTimeoutMs: 100_000 })
+const grant: ClientGrant = { access: 'write' }
+
+/** Callbacks that admit a healthy client, but would not confirm it later. */
+const laterAnswers: Readonly<Record<string, () => ClientGrant | undefined>> = {
+  'a ticket for one use, or an identity provider whose outage looks like a rejection': () => undefined,
+  'a long outage of the identity provider': () => assert.fail('the provider is down'),
+}
+
+describe('a connected client', () => {
+  for (const [name, later] of Object.entries(laterAnswers))
+    it(`keeps its lock with ${name}`, async () => {
+      await using coord = await joinEnsemble({ sessionTimeoutMs: 50_000 })
+      const authenticate = mock.fn(later)
+      authenticate.mock.mockImplementationOnce(() => grant)
+      const { address } = await serveClients(coord, { port: 0, authenticate })
+      const { clock } = coord.hosting
+      const timers = mock.method(clock, 'setTimer')
+      const client = await connect(address, { token: 'ticket', sessionTimeoutMs: 50_000 })
+      try {
+        const lock = await client.lock('/lock')
+        // Runs the timers of a minute or more that the connection has started.
+        for (const { arguments: given } of timers.mock.calls) if (given[0] >= 60_000) given[1]()
+        await client.multi([{ type: 'create', path: '/written' }], { ifHeld: lock })
+        assert.equal(authenticate.mock.callCount(), 1)
+      } finally {
+        await client.close({ timeoutMs: 100 })
+      }
+    })
+
+  it('authenticates again when the server is replaced, and keeps its lock unless it was revoked', async () => {
+    await using coord = await joinEnsemble({ sessionTimeoutMs: 50_000 })
+    const tokens = new Set<string | undefined>(['good', 'stolen'])
+    const authenticate = mock.fn((_: unknown, token: string | undefined) => (tokens.has(token) ? grant : undefined))
+    const server = await serveClients(coord, { port: 0, authenticate })
+    const { address } = server
+    const open = (token: string) => connect(address, { token, sessionTimeoutMs: 50_000 })
+    const [good, stolen] = await Promise.all([open('good'), open('stolen')])
     try {
-      const lock = await client.lock('/lock')
-      await until('the token is checked again', () => authenticate.mock.callCount() > 2)
-      assert.equal(token.mock.callCount(), 1)
-
-      grants.set('second', { access: 'write' }).delete('first')
-      await until('the client has a new token', () => token.mock.callCount() > 1)
-      await client.create('/second')
-      assert.ok(lock.held)
-      await lock.release()
-
-      const calls = token.mock.callCount()
-      grants.set('second', { access: 'read' })
-      await until('the client reconnects', () => token.mock.callCount() > calls && client.state === 'connected')
-      await assert.rejects(client.create('/third'), { code: 'COORD_NO_AUTH' })
-
-      grants.clear()
-      await until('the client is disconnected', () => client.state !== 'connected')
+      const lock = await good.lock('/lock')
+      tokens.delete('stolen')
+      await server.close()
+      await serveClients(coord, { port: Number(new URL(address).port), authenticate })
+      await good.multi([{ type: 'create', path: '/written' }], { ifHeld: lock })
+      await until('the token is rejected', () => authenticate.mock.calls.some(({ result }) => result === undefined))
+      assert.deepEqual([lock.held, stolen.state], [true, 'suspended'])
     } finally {
-      await client.close({ timeoutMs: 100 })
-    }
-  })
-
-  it('outlasts a failing callback for ten minutes after its last success', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    let isDown = false
-    const grantNow = async () => (isDown ? assert.fail('the database is down') : fullGrant)
-    const revoke = mock.fn()
-    recheckGrant(ensemble.coords[0].hosting.clock, fullGrant, { grantNow, revoke })
-    for (const [minutes, revocations] of [
-      [8, 0],
-      [8, 0],
-      [11, 1],
-    ] as const) {
-      isDown = true
-      await ensemble.advance(minutes * 60_000)
-      isDown = false
-      await ensemble.advance(61_000)
-      assert.equal(revoke.mock.callCount(), revocations)
+      tokens.add('stolen')
+      await Promise.all([good, stolen].map((client) => client.close({ timeoutMs: 100 })))
     }
   })
 })
