@@ -3,6 +3,7 @@
  * because the client's member may not have applied the application's quota, or the client's earlier writes, yet.
  */
 import type { DataTree } from './data-tree.ts'
+import type { EntryStamp } from './operation.ts'
 import { joinPath } from './path.ts'
 import { type Quota, quotaFolderOf, quotaNodeAt, tightened } from './quota.ts'
 
@@ -25,11 +26,12 @@ export function dataFromClient(tree: DataTree, path: string, data: Uint8Array | 
  * Whether `count` new nodes, which end at `path`, would give a client more quotas than it may have nodes. Quotas outlive
  * their nodes and are stored outside the client's root, so nothing else limits them.
  */
-export function hasTooManyQuotas(tree: DataTree, path: string, count: number): boolean {
+export function hasTooManyQuotas(tree: DataTree, path: string, count: number, stamp: EntryStamp): boolean {
   const limited = quotaNodeAt(path)?.path
   const [outer] = limited === undefined ? [] : tree.quotasOf(limited)
-  const hardCount = outer?.terms.limits.hardCount
-  if (outer === undefined || outer.terms.isInner || hardCount === undefined) return false
+  if (outer === undefined || outer.terms.isInner) return false
+  const hardCount = outer.hardLimit('hardCount', stamp)
+  if (!Number.isFinite(hardCount)) return false
   const room = nodesPerQuota * Math.max(hardCount, outer.usage.count) - count
   return tree.countBelow(quotaFolderOf(outer.path), room) > room && countQuotaNodes(tree, outer) > room
 }

@@ -52,6 +52,8 @@ export interface QuotaLimits {
 
 interface QuotaTerms {
   readonly limits: QuotaLimits
+  /** The limits that the application has set, if a client has tightened them since. */
+  readonly ofApplication?: QuotaLimits
   /** Whether the quota's nodes also count towards the next enclosing quota. */
   readonly isInner: boolean
 }
@@ -130,8 +132,8 @@ const outerPrefix = ';outer_'
  * application's values are kept as well, so that the client can raise its limits up to them again.
  */
 export function tightened(stored: Uint8Array | undefined, requested: Uint8Array | undefined): Uint8Array {
-  const [current = '', ...kept] = new TextDecoder().decode(stored).split(outerPrefix)
-  const [outer, inner] = [parseLimits(kept.length > 0 ? kept.join(';') : current), termsIn(requested).limits]
+  const { limits: current, ofApplication: outer = current } = termsIn(stored)
+  const inner = termsIn(requested).limits
   const names = Object.keys(keysOfLimits) as (keyof QuotaLimits)[]
   const lower = (a?: number, b?: number): number | undefined => (a === undefined ? b : Math.min(a, b ?? a))
   const limits = Object.fromEntries(names.map((name) => [name, lower(outer[name], inner[name])]))
@@ -142,7 +144,9 @@ export function tightened(stored: Uint8Array | undefined, requested: Uint8Array 
 /** Parses the data of a quota's limits node. */
 export function termsIn(data: Uint8Array | undefined): QuotaTerms {
   const text = new TextDecoder().decode(data)
-  return { limits: parseLimits(text), isInner: text.endsWith(innerSuffix) }
+  const terms = { limits: parseLimits(text), isInner: text.endsWith(innerSuffix) }
+  const kept = text.split(outerPrefix).slice(1)
+  return kept.length === 0 ? terms : { ...terms, ofApplication: parseLimits(kept.join(';')) }
 }
 
 /** Parses a limits string. Malformed parts are ignored and set no limit. */
@@ -236,6 +240,9 @@ interface Leveled {
   readonly level?: number | undefined
 }
 
+const hasOwnLimit = ({ limits, ofApplication = limits }: QuotaTerms, name: keyof QuotaLimits): boolean =>
+  ofApplication[name] !== undefined
+
 export class Quota {
   readonly path: string
   readonly terms: QuotaTerms
@@ -255,14 +262,19 @@ export class Quota {
     this.keys = keys
   }
 
-  /** Returns the quota's own hard limit, or else that of the nearest enclosing quota of the application that has one. */
+  /**
+   * Returns the application's hard limit for this quota, or else for the nearest enclosing quota that has one. A limit
+   * that a client has added to one of those quotas applies only if it is lower.
+   */
   hardLimit(name: 'hardCount' | 'hardBytes', { level = featureLevel }: Leveled): number {
-    const own = this.terms.limits[name]
-    if (own !== undefined || this.terms.isInner || !hasLevel12(level)) return own ?? Number.POSITIVE_INFINITY
-    const outer = this.table
-      ?.above(this.path)
-      .findLast(({ terms }) => !terms.isInner && terms.limits[name] !== undefined)
-    return outer?.terms.limits[name] ?? Number.POSITIVE_INFINITY
+    let limit = this.terms.limits[name] ?? Number.POSITIVE_INFINITY
+    if (this.terms.isInner || hasOwnLimit(this.terms, name) || !hasLevel12(level)) return limit
+    for (const { terms } of this.table?.above(this.path).toReversed() ?? []) {
+      if (terms.isInner) continue
+      limit = Math.min(limit, terms.limits[name] ?? limit)
+      if (hasOwnLimit(terms, name)) break
+    }
+    return limit
   }
 
   /**

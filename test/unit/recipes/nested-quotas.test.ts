@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from 'embedded-coord'
 import { VirtualFleet } from '../remote/fleet.ts'
+import { successesOf, withTenant } from '../remote/server/tenant.ts'
 
 type Write = (client: Client<unknown>, id: string, value: string) => Promise<unknown>
 
@@ -42,6 +43,30 @@ describe('a nested quota', () => {
         assert.ok(count > 0 && count < 10, `${count}`)
         assert.equal(await acceptedCount(write, outer, '0.13.0'), 30)
       })
+
+  withTenant('has the hardCount of its enclosing quota for the quotas of a client', async ({ coord, client }) => {
+    await coord.create('/shop/logs', undefined, { parents: true })
+    await coord.setQuota('/shop', { hardCount: 5 })
+    await coord.setQuota('/shop/logs', { count: 1000 })
+    const limitAndDelete = (path: string) =>
+      Promise.all([client.create(path), client.setQuota(path, { count: 1 }), client.delete(path)])
+    assert.equal(await successesOf(30, (index) => limitAndDelete(`/logs/${index}`)), 4)
+  })
+
+  withTenant('lets a client lower a hard limit that it omits, but not raise it', async ({ coord, client }) => {
+    await coord.create('/shop/logs', undefined, { parents: true })
+    await coord.setQuota('/shop', { hardCount: 10 })
+    await coord.setQuota('/shop/logs', { count: 1000 })
+    const fill = (prefix: string): Promise<number> =>
+      successesOf(30, (index) => client.create(`/logs/${prefix}${index}`))
+    await client.setQuota('/logs', { hardCount: 3 })
+    assert.equal(await fill('a'), 2)
+    await client.setQuota('/logs', { hardCount: 1000 })
+    assert.equal(await fill('b'), 7)
+    await coord.setQuota('/shop/logs', { hardCount: 15 })
+    await client.setQuota('/logs', { hardCount: 1000 })
+    assert.equal(await fill('c'), 5)
+  })
 
   it('has the hardCount of its enclosing quota for the keys of a rate limit', async () => {
     const take: Write = (client, id) => client.rateLimit('logins', { limit: 1, perMs: 60_000 }).tryTake(id)
