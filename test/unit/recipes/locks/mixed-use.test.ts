@@ -47,7 +47,7 @@ describe('a lock and a semaphore on one path', () => {
     }
 
   test("accepts nested paths, and the application's own node named leases", async (ensemble, [a]) => {
-    await a.create('/a/leases/flat-7', undefined, { parents: true })
+    for (const name of ['flat-7', '0f'.repeat(16)]) await a.create(`/a/leases/${name}`, undefined, { parents: true })
     await ensemble.until(a.lock('/a'))
     await ensemble.until(a.semaphore('/a/b', 1).acquire())
     assert.ok((await ensemble.until(a.lock('/a/b/c'))).held)
