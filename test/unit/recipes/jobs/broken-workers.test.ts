@@ -172,6 +172,44 @@ describe('a retry that a failing worker has left to the others', () => {
     await queue.untilEnded(80, 61_000)
   })
 
+  it('soon starts on a healthy worker after a crash, however long the other has been failing @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
+    const [a, b, c] = ensemble.coords
+    const jobs = a.jobs<number>('mails')
+    const hang = (_: unknown, { signal }: JobRun): Promise<unknown> => once(signal, 'abort')
+    await ensemble.until(c.jobs('mails').work(hang))
+    const crashed = await ensemble.until(jobs.submit(1))
+    const healthy = await ensemble.until(b.jobs<number>('mails').work((ms) => ensemble.sleep(ms), { attempts: 99 }))
+    healthy.on('failed', () => {})
+    await ensemble.until(jobs.submit(320_000))
+    const broken = await ensemble.until(jobs.work(() => assert.fail('no database'), { attempts: 99 }))
+    broken.on('failed', () => {})
+    for (let count = 0; count < 12; count++) await ensemble.until(jobs.submit(1))
+    await ensemble.advance(300_000)
+    ensemble.crash(c)
+    const crashedAt = ensemble.now
+    await ensemble.until(crashed.result())
+    assert.ok(ensemble.now - crashedAt < 45_000, `${ensemble.now - crashedAt} ms`)
+  })
+
+  it('keeps its place among the jobs of its order key in a queue with a rate @slow', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1, valueEncoding: 'json' })
+    const jobs = ensemble.coords[0].jobs<number>('mails')
+    await ensemble.until(jobs.setLimits({ rate: { limit: 10, perMs: 1000 } }))
+    const done: number[] = []
+    for (const fn of [
+      () => assert.fail('no database'),
+      (value: number) => ensemble.sleep(200).then(() => done.push(value)),
+    ])
+      (await ensemble.until(jobs.work(fn, { attempts: 4 }))).on('failed', () => {})
+    const values = Array.from({ length: 120 }, (_, index) => index)
+    for (const value of values) await ensemble.until(jobs.submit(value, { orderKey: `${value % 30}` }))
+    // The runs of the failing worker use up most of the rate.
+    await ensemble.advance(120_000)
+    const byKey = (first: number, second: number): number => (first % 30) - (second % 30)
+    assert.deepEqual(done.toSorted(byKey), values.toSorted(byKey))
+  })
+
   it("runs with the policy 'sticky', which never moves a retry @slow", async () => {
     const sticky: Kind = (coord, attempts) => {
       const workers = coord.workers<number>('/mails', { attempts, policy: 'sticky' })
