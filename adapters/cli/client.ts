@@ -17,6 +17,8 @@ export interface SessionRoute {
   readonly entropy: Entropy
   readonly dial: Dial
   readonly token?: string | undefined
+  /** Returns the proofs that this process runs on the machine of the member that it has dialled. */
+  readonly localCredentials?: (() => readonly string[]) | undefined
   /** The timeout for opening the session. */
   readonly timeoutMs: number
 }
@@ -34,9 +36,15 @@ export async function openClient(
   ensemble: { sessionRoute(): Promise<SessionRoute> },
   { pid = process.pid, timeoutMs = defaultTimeoutMs, signal }: OpenOptions = {},
 ): Promise<Client<Uint8Array>> {
-  const { clock, entropy, dial, token, timeoutMs: openingMs } = await ensemble.sessionRoute()
+  const { clock, entropy, dial, token, localCredentials, timeoutMs: openingMs } = await ensemble.sessionRoute()
   const contact = new FirstContact('no member responded')
-  const connector = new RemoteConnector({ clock, entropy, ...contact.through(dial), token: () => token })
+  const connector = new RemoteConnector({
+    clock,
+    entropy,
+    ...contact.through(dial),
+    token: () => token,
+    localCredentials,
+  })
   const renewing = new RenewingSession({
     sessionFactory: connector,
     clock,
