@@ -60,8 +60,8 @@ export function findTroubles(work: Partial<WorkList>, now: number, wording: Word
   }
   for (const { path, waiting, taken, consumers, oldestAt } of queues) {
     const why = [
-      ...(isOld(oldestAt, now) ? [`the oldest for ${duration(now - oldestAt)}`] : []),
       ...(taken + consumers === 0 ? ['but there are no consumers'] : []),
+      ...(isOld(oldestAt, now) ? [`and the oldest is ${duration(now - oldestAt)} old`] : []),
     ]
     if (waiting > 0 && why.length > 0)
       add('queues', path, 'warn', [waitingText(waiting, 'item'), ...why].join(', '), waiting)
@@ -72,7 +72,7 @@ export function findTroubles(work: Partial<WorkList>, now: number, wording: Word
     const { outcome, error } = firings.at(-1) ?? {}
     if (outcome === 'failed')
       add('schedules', path, 'bad', `the last run failed${error === undefined ? '' : `: ${error}`}`)
-    if (leader === undefined) add('schedules', path, 'warn', 'no process runs it')
+    if (leader === undefined) add('schedules', path, 'warn', 'no process is running this schedule')
   }
   for (const { path, failed, waiting, workers: list, workerCount = list.length, draining } of workers) {
     const shortage = shortageOf('workers', workerCount, draining)
