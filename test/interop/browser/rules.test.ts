@@ -103,6 +103,7 @@ describe('every view and action of the dashboard', () => {
     const conditional: string[] = []
     for (const { view, label } of offers.filter(({ verb }) => verb !== download)) {
       await stage.openDialog(view, label)
+      await stage.picture(`dialog ${label}`)
       await stage.fill('dialog input[placeholder]', "-> Ann's ticket")
       if (label.startsWith('Edit')) await stage.fill('dialog textarea', JSON.stringify(["it's", 'x'.repeat(700)]))
       const buttons = (await stage.page.text('dialog .buttons')).split('\n')
@@ -429,7 +430,7 @@ describe('every view and action of the dashboard', () => {
         const pager = "document.querySelector('table + .pages, section + .pages')"
         assert.match(await page.evaluate(`${pager}.querySelector('span').innerText`), range, view)
         assert.ok((await page.evaluate<string>(`${pager}.previousElementSibling.innerText`)).includes(row), view)
-        await stage.picture(`pager${view}`)
+        await stage.picture(`pager${view}`, pager)
       }
       await worker.close()
     })

@@ -214,12 +214,13 @@ export class Stage implements AsyncDisposable {
     return this.page.text('dialog [role=status]')
   }
 
-  /** With `PICTURES=folder`, saves a wide and a narrow screenshot. */
-  async picture(name: string): Promise<void> {
+  /** With `PICTURES=folder`, saves a wide and a narrow screenshot, which show the element that `focus` evaluates to. */
+  async picture(name: string, focus?: string): Promise<void> {
     const folder = process.env['PICTURES']
     if (folder === undefined) return
     for (const width of [390, 1280]) {
       await this.page.show({ width, height: 900 })
+      if (focus !== undefined) await this.page.evaluate(`${focus}.scrollIntoView({ block: 'center' })`)
       await this.page.screenshot(`${folder}/${name.replace(/\W+/g, '-')}-${width}.png`)
     }
   }
