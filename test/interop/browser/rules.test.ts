@@ -430,6 +430,8 @@ describe('every view and action of the dashboard', () => {
         const pager = "document.querySelector('table + .pages, section + .pages')"
         assert.match(await page.evaluate(`${pager}.querySelector('span').innerText`), range, view)
         assert.ok((await page.evaluate<string>(`${pager}.previousElementSibling.innerText`)).includes(row), view)
+        const colours = `[...${pager}.querySelectorAll('button')].map((button) => getComputedStyle(button).color)`
+        assert.equal(new Set(await page.evaluate<string[]>(colours)).size, 2, 'a disabled button looks different')
         await stage.picture(`pager${view}`, pager)
       }
       await worker.close()

@@ -220,7 +220,8 @@ export class Stage implements AsyncDisposable {
     if (folder === undefined) return
     for (const width of [390, 1280]) {
       await this.page.show({ width, height: 900 })
-      if (focus !== undefined) await this.page.evaluate(`${focus}.scrollIntoView({ block: 'center' })`)
+      if (focus !== undefined)
+        await this.page.evaluate(`${focus}.scrollIntoView({ block: 'center', behavior: 'instant' })`)
       await this.page.screenshot(`${folder}/${name.replace(/\W+/g, '-')}-${width}.png`)
     }
   }
