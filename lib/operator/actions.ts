@@ -10,7 +10,7 @@ import { isConflict } from '../recipes/common/failures.ts'
 import { fromJson } from '../recipes/common/json.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import type { Author } from '../recipes/config/revision-records.ts'
-import { actionRecordsOf } from './audit-location.ts'
+import { actionRecordsOf, witnessRecordsOf } from './audit-location.ts'
 import { authorOf, type History, type RecentChange } from './audit-log.ts'
 
 export interface Action {
@@ -61,14 +61,17 @@ export async function recordAction(client: Client<Uint8Array>, action: Action, a
 
 /** Returns the recorded actions, newest first. Omits a change of a configuration while its revision says the same. */
 export async function recentActions(context: RecipeContext): Promise<readonly RecentAction[]> {
-  const records = await retryAcrossSessions(context, (session) => actionRecordsOf(context).records(session))
+  const [plain, witnesses] = await retryAcrossSessions(context, (session) =>
+    Promise.all([actionRecordsOf(context).records(session), witnessRecordsOf(context).records(session)]),
+  )
   const actions: RecentAction[] = []
-  for (const { keys, number, time: at, zxid, by, reason } of records.toReversed()) {
+  for (const record of [...plain, ...witnesses].sort((item, other) => (item.zxid < other.zxid ? 1 : -1))) {
+    const { keys, number, time: at, zxid, by, reason } = record
     const stored = fromJson(new TextEncoder().encode(keys[0]))
     if (!isObject(stored)) continue
-    const { action, path, id, isRevision } = stored as Partial<Action> & { readonly isRevision?: true }
+    const { action, path, id } = stored as Partial<Action>
     if (typeof action !== 'string' || typeof path !== 'string') continue
-    const revision = isRevision && (await authorOf(context, path, zxid))
+    const revision = witnesses.includes(record) && (await authorOf(context, path, zxid))
     if (revision && revision.by === by && revision.reason === reason) continue
     actions.push({ action, path, id: typeof id === 'string' ? id : undefined, number, at, by, reason })
   }

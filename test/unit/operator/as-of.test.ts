@@ -190,6 +190,50 @@ describe('a change as of a zxid', () => {
     })
   })
 
+  it("ends a group's pause, but no wait that a job has requested since", async () => {
+    await using stage = await start()
+    const { coord, operator } = stage
+    await stage.run(async () => {
+      const mails = coord.jobs('mails')
+      const group = mails.group('acme')
+      await mails.work(async (_, run) => {
+        await stage.sleep(1000)
+        run.retryAfter(3_600_000)
+      })
+      await mails.submit(1, { group: 'acme' })
+      await stage.sleep(500)
+      await group.pause()
+      const shown = stage.now()
+      await stage.sleep(1000)
+      const resume = (options: AsOf) => operator.jobAction('mails', 'resumeGroup', { id: 'acme', ...options })
+      assert.match((await resume(shown)).message, /^resumed the group acme of mails, but it still waits/)
+      await assert.rejects(resume(shown), outdated)
+      const { paused, heldUntil } = await group.status()
+      assert.deepEqual([paused, typeof heldUntil], [undefined, 'number'])
+      assert.equal((await resume(stage.now())).changed, 1)
+      assert.equal((await group.status()).heldUntil, undefined)
+    })
+  })
+
+  it('does not roll back a key that was deleted since', async () => {
+    await using stage = await start()
+    const { coord, operator } = stage
+    await stage.run(async () => {
+      const limits = await coord.treeCache('/limits')
+      for (const mails of [1, 2]) await limits.publish({ mails })
+      const shown = stage.now()
+      await coord.delete('/limits/mails')
+      await assert.rejects(operator.workAction('/limits', 'rollBack', { id: '1', ...shown }), outdated)
+      assert.equal((await operator.workAction('/limits', 'rollBack', { id: '1', ...stage.now() })).changed, 1)
+    })
+  })
+
+  it("writes the root's value, whose czxid is 0", async () => {
+    await using stage = await start()
+    await stage.run(() => stage.operator.setData('/', Buffer.from('1'), undefined, undefined, stage.now().asOf))
+    assert.equal((await stage.run(() => stage.coord.getData('/'))).data, 1)
+  })
+
   describe('whose target is replaced between the check and the write', () => {
     type Stage = Awaited<ReturnType<typeof start>>
     interface Race {
@@ -270,6 +314,15 @@ describe('a change as of a zxid', () => {
         },
         change: ({ operator }, shown) => operator.workAction('/limit', 'rollBack', { id: '1', ...shown }),
         isIntact: async ({ coord }) => (await coord.getData('/limit')).data === 2,
+      },
+      'the rollback of a key that is created again': {
+        async create({ coord }) {
+          if (!(await coord.exists('/limits'))) await (await coord.treeCache('/limits')).publish({ mails: 1 })
+          await coord.delete('/limits/mails')
+          await coord.create('/limits/mails', 2)
+        },
+        change: ({ operator }, shown) => operator.workAction('/limits', 'rollBack', { id: '0', ...shown }),
+        isIntact: async ({ coord }) => (await coord.getData('/limits/mails')).data === 2,
       },
       'a write': {
         ...node,

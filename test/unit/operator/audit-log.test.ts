@@ -231,6 +231,59 @@ describe('audited operator changes', () => {
     assert.deepEqual([changes.length, keys?.length], [1, 3])
   })
 
+  for (const shape of ['a protected folder', 'publishers that may only write'])
+    for (const undo of ['revert', 'rollback'])
+      it(`can ${undo} the deletion of a key in a configuration with ${shape}`, () =>
+        ensemble.until(
+          (async () => {
+            await a.addAuth('digest', 'ann:pw')
+            const owner = { scheme: 'auth', id: '', permissions: 'cdrwa' }
+            const publisher = { scheme: 'digest', id: 'deploy:x', permissions: 'rw' }
+            const isFolder = shape === 'a protected folder'
+            await a.create('/config', undefined, isFolder ? {} : { acl: [owner, publisher] })
+            if (isFolder) await a.create('/config/db', undefined, { acl: [owner] })
+            const tree = await a.treeCache('/config')
+            await tree.publish({ 'db/password': 'secret' })
+            if (undo === 'rollback') {
+              await tree.publish({ 'db/password': undefined })
+              await operator.workAction('/config', 'rollBack', { id: '1' })
+            } else {
+              await operator.delete('/config/db/password')
+              await a.create('/config/db/other')
+              await operator.revert('/config/db/password')
+            }
+            assert.equal((await a.getData('/config/db/password')).data, 'secret')
+          })(),
+        ))
+
+  it('keep a record of a rollback that publishers cannot erase', () =>
+    ensemble.until(
+      (async () => {
+        const limit = await b.cache('/limit')
+        for (const value of ['1', '2']) await limit.set(value)
+        await operator.workAction('/limit', 'rollBack', { id: '1', reason: 'too high' })
+        assert.equal((await operator.history('/limit')).actions, undefined)
+        await b.delete('/limit/.history', { recursive: true })
+        await a.sync()
+        const { actions } = await operator.history('/limit')
+        assert.deepEqual(
+          actions?.map(({ action, id, reason }) => [action, id, reason]),
+          [['rollback', '1', 'too high']],
+        )
+      })(),
+    ))
+
+  it('to a configuration do not evict the records of other actions', () =>
+    ensemble.until(
+      (async () => {
+        await b.jobs('mails').submit('hello')
+        await operator.jobAction('mails', 'pause')
+        await (await b.cache('/limit')).set('0')
+        for (let count = 1; count <= 100; count += 1) await operator.setData('/limit', utf8.encode(`${count}`))
+        assert.equal((await operator.history('/jobs/mails')).actions?.[0]?.action, 'pause')
+      })(),
+    ))
+
   describe('with a .history that a stranger has created', () => {
     const acl = [{ scheme: 'digest', id: 'ann:x', permissions: 'cdrwa' }]
     const by = 'operator ann on laptop'
@@ -260,6 +313,56 @@ describe('audited operator changes', () => {
             assert.equal((await operator.recentChanges()).filter((change) => change.path === path).length, 2)
           })(),
         ))
+
+    for (const path of ['/secret', '/app/secret', '/app/missing', '/zookeeper/journal/note'])
+      it(`do not write ${path} in a rollback of forged revisions`, () =>
+        ensemble.until(
+          (async () => {
+            await a.create('/app', undefined, { acl: [...acl, { scheme: 'world', id: 'anyone', permissions: 'r' }] })
+            await operator.create('/zookeeper/journal').catch(() => {})
+            if (!path.endsWith('missing')) await operator.create(path, utf8.encode('first'))
+            if (path === '/secret') await a.setAcl(path, acl)
+            if (path === '/app/secret') await a.setAcl(path, acl)
+            const before = await operator.node(path).catch(() => undefined)
+            await forge(path.slice(1))
+            await assert.rejects(operator.workAction('/', 'rollBack', { id: '0' }), {
+              code: 'COORD_NO_AUTH',
+              message: /nothing was done.*may be forged/,
+            })
+            assert.deepEqual(await operator.node(path).catch(() => undefined), before)
+          })(),
+        ))
+
+    it('ignore what the stranger adds or rewrites after the node was protected', () =>
+      ensemble.until(
+        (async () => {
+          await a.create('/secret', 'first')
+          await b.create('/.history')
+          await set('/secret', 'second')
+          await a.setAcl('/secret', acl)
+          await forge('secret')
+          assert.deepEqual(storyOf(await operator.history('/secret')), [[by, 'to second', 'first']])
+          await assert.rejects(operator.revert('/secret', { number: 2 }), { code: 'COORD_NO_NODE' })
+          await assert.rejects(operator.workAction('/', 'rollBack', { id: '1' }), { code: 'COORD_NO_AUTH' })
+          assert.equal((await operator.recentChanges()).filter(({ path }) => path === '/secret').length, 1)
+          assert.equal((await operator.history('/')).keys?.length, 1)
+          await b.setData('/.history/r-0000000000', (await b.getData('/.history/r-0000000001')).data)
+          await a.sync()
+          assert.deepEqual(storyOf(await operator.history('/secret')), [])
+        })(),
+      ))
+
+    for (const obstacle of ['the next name', 'a child of the oldest revision'])
+      it(`fail instead of retrying for ever if the stranger has created ${obstacle}`, async () => {
+        await ensemble.until(a.create('/limit', '1'))
+        const isName = obstacle === 'the next name'
+        for (let count = 0; count < (isName ? 0 : 20); count += 1) await ensemble.until(forge('other'))
+        await ensemble.until(b.create(`/.history/${isName ? 'r-0000000001' : 'r-0000000000/x'}`, '', { parents: true }))
+        await assert.rejects(ensemble.until(set('/limit', '2')), {
+          code: isName ? 'COORD_NODE_EXISTS' : 'COORD_NOT_EMPTY',
+          message: /\/\.history/,
+        })
+      })
 
     it('stay in the audit log if the node has records there', async () => {
       await ensemble.until(a.create('/limit', '1'))

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
-import { digestId, joinEnsemble } from '../../../../lib/index.ts'
-import { changeRecorded, historyOf, reversalOf } from '../../../../lib/operator/audit-log.ts'
+import { type Coord, digestId, joinEnsemble } from '../../../../lib/index.ts'
+import { operatorCallOf } from '../../../../lib/operator/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { lastRelease, releasedWithClients } from '../../../released/build.ts'
 import { otherClient } from '../../../support/other-client.ts'
@@ -53,17 +53,14 @@ describe('a large configuration value @slow', () => {
   it('can be replaced and deleted by an operator, who cannot revert that', async () => {
     await using stage = await start()
     const { ensemble, coord, tree } = stage
-    const [operator, path] = [coord.namespace('/', { valueEncoding: 'view' }), '/rules/a']
-    for (const change of [
-      { type: 'setData', path, data: new Uint8Array(1) },
-      { type: 'delete', path },
-    ] as const) {
+    const [operate, path] = [operatorCallOf(coord as Coord<unknown>), '/rules/a']
+    for (const change of [() => operate('setData', path, new Uint8Array(1)), () => operate('delete', path)]) {
       const number = await ensemble.until(tree.publish({ a: large }))
-      await ensemble.until(changeRecorded(operator, change, { by: 'ann' }))
-      await assert.rejects(ensemble.until(reversalOf(operator, path)), notKept)
+      await ensemble.until<unknown>(change())
+      await assert.rejects(ensemble.until(operate('revert', path)), notKept)
       await assert.rejects(ensemble.until(tree.rollback(number)), notKept)
     }
-    const { keys = [] } = await ensemble.until(historyOf(operator.recipeContext(), '/rules'))
+    const { keys = [] } = await ensemble.until(operate('history', '/rules'))
     assert.deepEqual(
       keys.map(({ path, was }) => [path, was]),
       ['cut', undefined, 'cut', undefined].map((was) => [path, was]),
