@@ -5,7 +5,6 @@
  *
  * In every unusual case, it changes nothing and declines. The consumer then lists the items, and meets any error itself.
  */
-import { firstWhere } from '../../base/arrays.ts'
 import { type Acl, isPermitted } from '../tree/acl.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
@@ -16,18 +15,20 @@ import { pathLengthMax } from '../tree/request-limits.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
-import { childrenMax, duePrefixOf, isClaimable, isItem } from './protocol.ts'
+import { childrenMax, duePrefixOf, isClaimable, isItem, passedMax } from './protocol.ts'
 
 type Request = DecisionRequest<'claim'>
 type Answer = DecisionAnswer<'claim'>
 
-/** The most names that are tried, from the first that has no claim. It affects results. */
-const triedMax = 16
+/** The number of names that are tried besides those of claimed and passed items. It affects results. */
+const spareNames = 16
 
 /** From this number on, the text order of sequential names is not their order of creation. */
 const longSequence = 1e10
 /** The approximate number of changes that cost as much as one step of a sort. */
 const changesPerSortStep = 500
+/** The approximate number of names that are compared in the time of one change. */
+const namesPerChange = 200
 
 const declined: Answer = { of: 'claim', isDeclined: true, hasMore: false }
 const nothingFree: Answer = { of: 'claim', isDeclined: false, hasMore: false }
@@ -44,6 +45,7 @@ export class Claims implements Decider<'claim'> {
     requested?: { readonly acl: Acl },
   ): Steps<Answer> {
     const { tree, identities, stamp } = context
+    if (request.passed.length > passedMax) return declined
     const folders = foldersOf(tree, root, 'items', 'taken', 'line', 'delayed')
     if (folders.some((folder) => folder !== undefined && !isPermitted(folder.acl, 'r', identities))) return declined
     const [items, taken, line, delayed] = folders
@@ -56,7 +58,7 @@ export class Claims implements Decider<'claim'> {
     const otherWaiters = Math.max(0, (line?.numChildren ?? 0) - (request.waiter === undefined ? 0 : 1))
     if (items === undefined || free <= (request.reserved ?? otherWaiters)) return nothingFree
     yield* sortChildren(items)
-    const name = firstFree(tree, items, taken, request.after) ?? (request.after && firstFree(tree, items, taken))
+    const name = firstFree(tree, items, taken, new Set(request.passed))
     if (!name || !isPermitted(tree.childOf(items, name)?.acl, 'r', identities)) return declined
     const operations = claimOf(root, name, request, taken !== undefined, requested)
     if (operations.some(({ path }) => path.length > pathLengthMax)) return declined
@@ -66,9 +68,11 @@ export class Claims implements Decider<'claim'> {
     return { of: 'claim', isDeclined: false, hasMore: free - 1 > otherWaiters && !mayHaveDue, name, token: stamp.zxid }
   }
 
-  changesOf(_request: Request, tree: DataTree, root: string): number {
-    const unsorted = foldersOf(tree, root, 'items', 'delayed').find((folder) => folder?.needsSorting)
-    return 4 + Math.min(unsorted?.numChildren ?? 0, childrenMax)
+  changesOf({ passed }: Request, tree: DataTree, root: string): number {
+    const [taken, ...sorted] = foldersOf(tree, root, 'taken', 'items', 'delayed')
+    const unsorted = sorted.find((folder) => folder?.needsSorting)
+    const compared = Math.floor(((taken?.numChildren ?? 0) + passed.length) / namesPerChange)
+    return 4 + compared + Math.min(unsorted?.numChildren ?? 0, childrenMax)
   }
 
   records(): [] {
@@ -96,15 +100,25 @@ function* mayBeDue(delayed: Znode, timeMs: number): Steps<boolean> {
   return first !== undefined && first < duePrefixOf(timeMs + 1)
 }
 
-/** Returns the first item behind `after` that has no claim. */
-function firstFree(tree: DataTree, items: Znode, taken: Znode | undefined, after?: string): string | undefined {
-  const claimed = taken?.listChildren(after) ?? []
-  const names = items.listChildren(after, claimed.length + triedMax)
-  // The claimed names are a subset of the items, so both lists are equal up to the first free item, and differ after it.
-  const start = firstWhere(0, claimed.length, (index) => names[index] !== claimed[index])
-  return names
-    .slice(start, start + triedMax)
-    .find((name) => isItem(name) && taken?.child(name) === undefined && tree.childOf(items, name)?.numChildren === 0)
+/** Returns the first item that has no claim, and prefers those that are not `passed`. */
+function firstFree(
+  tree: DataTree,
+  items: Znode,
+  taken: Znode | undefined,
+  passed: ReadonlySet<string>,
+): string | undefined {
+  const isFree = (name: string): boolean => isItem(name) && tree.childOf(items, name)?.numChildren === 0
+  const claimed = taken?.listChildren() ?? []
+  const skipped: string[] = []
+  let at = 0
+  for (const name of items.listChildren(undefined, claimed.length + passed.size + spareNames)) {
+    // A claimed name need not be an item: an operator may have deleted the item.
+    while (at < claimed.length && claimed[at] !== name && (claimed[at] as string) < name) at += 1
+    if (claimed[at] === name) at += 1
+    else if (passed.has(name)) skipped.push(name)
+    else if (isFree(name)) return name
+  }
+  return skipped.find(isFree)
 }
 
 function claimOf(

@@ -3,8 +3,10 @@
 // These limits bound the work of one entry.
 /** The most children of a folder. A replica sorts them at the first claim, and keeps them sorted while claims follow. */
 export const childrenMax = 250_000
-/** The most claimed items. Finding the first free item copies that many references. */
+/** The most claimed items. Finding the first free item compares that many names. */
 const claimedMax = 10_000
+/** The most items that a request lets others pass. */
+export const passedMax = 1000
 
 /** Whether the operation serves a queue of this size. */
 export const isClaimable = (items: number, claimed: number): boolean => items <= childrenMax && claimed <= claimedMax

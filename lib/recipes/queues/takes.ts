@@ -146,10 +146,9 @@ export class Takes<V> {
       afterCleanups(this.#context, session, items, signal, claim)
     return withFront(session, items, async (front) => {
       const claimNext = (hasMovedDue: boolean): Promise<NewClaim | 'declined' | undefined> =>
-        afterReturns(() => {
-          const after = this.#hasPriorities ? undefined : front.after
-          return this.#claimNext(session, { hasMovedDue, reserved: countWaiting ? undefined : 0, after }, signal, front)
-        })
+        afterReturns(() =>
+          this.#claimNext(session, { hasMovedDue, reserved: countWaiting ? undefined : 0 }, signal, front),
+        )
       // An abort right after the call must still prevent the write.
       if (front.isLong) await Promise.resolve()
       let next = front.isLong ? await claimNext(false) : 'declined'
@@ -181,7 +180,7 @@ export class Takes<V> {
     spare: number,
     signal: AbortSignal | undefined,
   ): Promise<NewClaim | undefined> {
-    const list = () => listFree(session, this.#paths, { limit: this.#pageSize })
+    const list = () => listFree(session, this.#paths, { limit: this.#pageSize }, front.passed)
     let attempts = 0
     const claim = (name: string) =>
       this.#sendClaim(session, name, undefined, signal, ++attempts > 1) as Promise<NewClaim | undefined>
@@ -201,7 +200,7 @@ export class Takes<V> {
   /** Lets the state machine choose and claim an item. Resolves with undefined if it has none for this consumer. */
   async #claimNext(
     session: RecipeSession,
-    request: Omit<DecisionRequest<'claim'>, 'of' | 'nonce'>,
+    request: Omit<DecisionRequest<'claim'>, 'of' | 'nonce' | 'passed'>,
     signal: AbortSignal | undefined,
     front: QueueFront,
   ): Promise<NewClaim | 'declined' | undefined> {
@@ -210,7 +209,11 @@ export class Takes<V> {
     const { items } = this.#paths
     const nonce = this.#context.uniqueName()
     const claimed = session
-      .decide(parentOf(items), { of: 'claim', nonce: toJson(nonce), ...request }, session.acl)
+      .decide(
+        parentOf(items),
+        { of: 'claim', nonce: toJson(nonce), passed: [...front.passed], ...request },
+        session.acl,
+      )
       // The operation is not available below `/zookeeper`. The other path reports errors as on ZooKeeper.
       .catch(ignoring('COORD_BAD_ARGUMENTS', 'COORD_UNIMPLEMENTED', 'COORD_NO_AUTH', 'COORD_INVALID_ACL'))
       .then((answer) => {

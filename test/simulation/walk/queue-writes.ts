@@ -25,14 +25,14 @@ export function claimItem(writer: Writer): void {
   )
   // The entry first deletes the expired nodes, which can free an item.
   const mayExpire = [...walk(tree, '/queue')].some(({ node }) => node.mode === 'ttl')
-  const after = random.chance(0.2) ? random.pick([...items, 'z']) : undefined
+  const passed = random.chance(0.3) ? [...items.slice(0, 4), 'z'].filter(() => random.chance(0.6)) : []
   const answer = writer.decide('/queue', {
     of: 'claim',
     nonce: bytes('"nonce"'),
     hasMovedDue: random.chance(0.7),
     reserved: random.pick([undefined, 0, 2]),
     waiter: random.chance(0.3) ? random.pick([...writer.childrenOf('/queue/line'), 'gone', '..', 'a/b']) : undefined,
-    after,
+    passed,
   })
   if (answer?.of !== 'claim') return
   if (answer.isDeclined) writer.outcomes.add('declined')
@@ -42,7 +42,10 @@ export function claimItem(writer: Writer): void {
   assert.ok(mayExpire ? items.includes(name) : free.includes(name))
   const markers = [`/queue/items/${name}/taken`, `/queue/taken/${name}`]
   for (const marker of markers) assert.equal(tree.find(marker)?.czxid, token)
-  if (!mayExpire && after === undefined && taken.every((marker) => items.includes(marker))) assert.equal(name, free[0])
+  // The operation tries a limited number of names, so unusable ones can hide the items that would pass.
+  const hasUnusable = items.some((other) => !free.includes(other) && !taken.includes(other))
+  const first = free.find((other) => !passed.includes(other)) ?? free[0]
+  if (!mayExpire) assert.equal(name, hasUnusable && passed.includes(name) ? free[0] : first)
   // The consumer finishes the item, releases it or keeps it.
   const deleted = random.pick([[...markers, `/queue/items/${name}`], markers, []])
   for (const path of deleted) writer.write({ type: 'delete', path, version: -1 })

@@ -14,7 +14,7 @@ import { VirtualFleet } from '../../remote/fleet.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
-const claim = { of: 'claim', nonce: Uint8Array.of(49), hasMovedDue: false } as const
+const claim = { of: 'claim', nonce: Uint8Array.of(49), hasMovedDue: false, passed: [] } as const
 
 async function start(compatibleWith?: string) {
   const join = { valueEncoding: 'json', compatibleWith } as const
@@ -69,6 +69,25 @@ describe('the claim operation', () => {
     const values: unknown[] = []
     for (const _ of range(3)) values.push((await fleet.until(client.queue('/q').take())).value)
     assert.deepEqual(values, [31, 257, 290])
+  })
+
+  test('keeps the order after an operator has deleted a held item', async ({ fleet, client, coord, fill }) => {
+    await fill(9)
+    const held = await fleet.until(Promise.all(range(5).map(() => client.queue('/q').take())))
+    await fleet.until(coord.delete('/q/items/i-0000000000', { recursive: true }))
+    await fleet.until(Promise.resolve(held[1]?.release()))
+    assert.ok((await fleet.until(coord.getChildren('/q/taken'))).children.includes('i-0000000000'))
+    assert.equal((await fleet.until(client.queue('/q').take())).value, 1)
+  })
+
+  test("keeps the order and its cost beside another program's claim", async ({ fleet, client, coord, ...world }) => {
+    await world.fill(50)
+    await fleet.until(coord.create('/q/taken/README', 0, { parents: true }))
+    const take = () => client.queue('/q').take()
+    const held = await fleet.until(Promise.all(range(20).map(take)))
+    assert.equal(await world.entriesOf(take), 1)
+    await fleet.until(Promise.resolve(held[0]?.release()))
+    assert.equal((await fleet.until(take())).value, 0)
   })
 
   test('writes nothing for an empty queue', async ({ fleet, client, fill, entriesOf }) => {

@@ -1,6 +1,9 @@
 /** A released item keeps its place in the queue, unless it keeps failing. */
 import assert from 'node:assert/strict'
+import type { Coord, Queue } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
+import { testWith } from '../../../support/with-fixture.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 /** Puts the numbers 0 to 19, releases `bad` this many times, and returns the order in which the items were done. */
 async function orderAfter(bad: number, releases: number): Promise<number[]> {
@@ -40,3 +43,64 @@ describe('a released queue item', () => {
     }
   })
 })
+
+// Consumers list the items at the level of 0.13.0, as they do on ZooKeeper.
+for (const compatibleWith of [undefined, '0.13.0'])
+  describe(`an item that keeps failing${compatibleWith ? ', at the previous feature level,' : ''}`, () => {
+    const test = testWith(async () => {
+      const ensemble = await VirtualFleet.start({ members: 1, join: { valueEncoding: 'json', compatibleWith } })
+      const coord = ensemble.machine.coord as Coord
+      /** Takes `count` items, of which those with a negative value fail, and returns their values. */
+      const consume = async (queue: Pick<Queue<number>, 'take'>, count: number): Promise<number[]> => {
+        const values: number[] = []
+        while (values.length < count) {
+          const item = await ensemble.until(queue.take())
+          values.push(item.value)
+          await ensemble.until(item.value < 0 ? item.release() : item.done())
+        }
+        return values
+      }
+      const queue = coord.priorityQueue<number>('/q')
+      const put = (priority: number, ...values: number[]) =>
+        ensemble.until(Promise.all(values.map((value) => queue.put(value, { priority }))))
+      return { ensemble, coord, queue, put, consume, [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose]() }
+    })
+    const tenTimes = (value: number): number[] => Array.from({ length: 10 }, () => value)
+
+    test("does not block a priority queue's only consumer", async ({ queue, put, consume }) => {
+      await put(1, -1, -2, 1)
+      await put(2, 2, 3)
+      assert.deepEqual(await consume(queue, 23), [...tenTimes(-1), ...tenTimes(-2), 1, 2, 3])
+      assert.deepEqual(await consume(queue, 4), [-1, -2, -1, -2])
+    })
+
+    test('does not hide a more urgent item', async ({ queue, put, consume }) => {
+      await put(5, -1, 1, 2, 3)
+      assert.deepEqual(await consume(queue, 11), [...tenTimes(-1), 1])
+      await put(0, 9)
+      assert.deepEqual(await consume(queue, 3), [9, 2, 3])
+    })
+
+    test('is found by tryTake if no other item is free', async ({ ensemble, queue, put, consume }) => {
+      await put(5, -1)
+      await consume(queue, 10)
+      assert.equal((await ensemble.until(queue.tryTake()))?.failures, 10)
+    })
+
+    test('is tried again although later items remain @slow', async ({ queue, put, consume }) => {
+      await put(5, -1, ...Array.from({ length: 1100 }, (_, index) => index))
+      const values = await consume(queue, 1050)
+      assert.ok(values.indexOf(-1, 10) > 10)
+    })
+
+    test('does not block a queue in which items keep becoming due', async ({ ensemble, coord, consume }) => {
+      const queue = coord.queue<number>('/q')
+      for (const value of [-1, ...inOrder]) await ensemble.until(queue.put(value, { delayMs: 1000 * (value + 2) }))
+      const values: number[] = []
+      while (values.length < 13) {
+        await ensemble.advance(1000)
+        values.push(...(await consume(queue, 1)))
+      }
+      assert.deepEqual(values, [...tenTimes(-1), 0, 1, 2])
+    })
+  })
