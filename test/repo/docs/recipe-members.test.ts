@@ -166,8 +166,7 @@ function readComments(): (name: string, member?: string) => string {
 
 describe('the doc comments of the recipes @slow', () => {
   let commentOf: ReturnType<typeof readComments>
-  before(function () {
-    this.timeout(120_000)
+  before(() => {
     commentOf = readComments()
   })
 
