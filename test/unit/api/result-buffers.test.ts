@@ -77,7 +77,7 @@ describe('the buffer of a result @slow', () => {
   for (const [name, read] of Object.entries(otherResults))
     it(`holds nothing else after ${name}`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1 })
-      for (const [index, length] of [16, 100, 5000].flatMap((each) => encodings.map(() => each)).entries()) {
+      for (const [index, length] of [16, 100, 5000, 20_000].flatMap((each) => encodings.map(() => each)).entries()) {
         await ensemble.until(ensemble.coords[0].create(`/${index}`))
         const valueEncoding = encodings[index % encodings.length]
         const client = ensemble.coords[0].namespace(`/${index}`, { valueEncoding })
