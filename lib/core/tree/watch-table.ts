@@ -105,11 +105,11 @@ export class WatchTable {
 
   /** The number of watches across all sessions. */
   get size(): number {
-    return this.#lists.reduce((sum, { size }) => sum + size, 0)
+    return this.#data.size + this.#children.size + this.#persistent.size + this.#recursive.size
   }
 
   get isEmpty(): boolean {
-    return this.#lists.every((list) => list.size === 0)
+    return this.size === 0
   }
 
   /** Iterates over all watches. `exists` watches are reported as `data`. */
