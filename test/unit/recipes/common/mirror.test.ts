@@ -1,5 +1,6 @@
 /** The cost of a mirror as it grows. Its contents are tested through the recipes that use it. */
 import assert from 'node:assert/strict'
+import { Mirror } from '../../../../lib/recipes/common/mirror.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { onCall } from '../fixture.ts'
 
@@ -78,4 +79,37 @@ describe('a local mirror of a subtree @slow', () => {
     await ensemble.advance(100)
     assert.equal(cache.get('one/five'), 'newer')
   })
+})
+
+describe("a loose mirror, as of a worker's inbox", () => {
+  const endings = {
+    changes: [{ type: 'setData', path: '/inbox/job', data: 'revoked' }],
+    deletes: [{ type: 'delete', path: '/inbox/job' }],
+  } as const
+
+  for (const [verb, ending] of Object.entries(endings))
+    it(`follows a transaction that ${verb} a node again in the stream's next batch`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
+      const [coord] = ensemble.coords
+      await ensemble.until(coord.create('/inbox/job', 'assigned', { parents: true }))
+      let shown: string | undefined
+      const mirror = new Mirror(coord.recipeContext(), {
+        path: '/inbox',
+        depth: 1,
+        isLoose: true,
+        onChange(changes) {
+          for (const { path, after } of changes)
+            if (path === '/inbox/job') shown = after && Buffer.from(after.data ?? []).toString()
+        },
+      })
+      await ensemble.until(mirror.start())
+      await ensemble.advance(100)
+      const others = Array.from({ length: 2000 }, (_, index) => ({ type: 'create', path: `/inbox/${index}` }) as const)
+      await ensemble.until(
+        coord.multi([{ type: 'setData', path: '/inbox/job', data: 'started' }, ...others, ...ending]),
+      )
+      await ensemble.advance(1000)
+      mirror.close()
+      assert.equal(shown, verb === 'changes' ? 'revoked' : undefined)
+    })
 })

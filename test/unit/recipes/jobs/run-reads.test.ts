@@ -72,3 +72,38 @@ describe('the reads of a run', () => {
       assert.deepEqual((await ensemble.until(tasks.status())).tasks, [])
     })
 })
+
+describe('a progress report whose event arrives after the run has ended', () => {
+  afterEach(() => mock.restoreAll())
+
+  it('does not start the job again', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const { session } = coord.recipeContext()
+    const openStream = session.openStream.bind(session)
+    // A stream lags behind the session's replies, for example while it waits for a pull.
+    const lagging: typeof openStream = (request, listener) => {
+      let delivered = Promise.resolve()
+      const onEvents: typeof listener.onEvents = (events, through) => {
+        for (const event of events)
+          delivered = delivered.then(() => ensemble.sleep(100)).then(() => listener.onEvents([event], through))
+      }
+      return openStream(request, { ...listener, onEvents })
+    }
+    mock.method(session, 'openStream', lagging)
+    const mails = coord.jobs('mails')
+    let runs = 0
+    const worker = await ensemble.until(
+      mails.work(async (_, run) => {
+        runs += 1
+        await run.report(50)
+        run.retryInMs = 60_000
+        throw new Error('down')
+      }),
+    )
+    worker.on('failed', () => {})
+    await ensemble.until(mails.submit(1))
+    await ensemble.advance(5000)
+    assert.equal(runs, 1)
+  })
+})
