@@ -87,13 +87,20 @@ export interface IndexEntries {
 export interface IndexPage<T = IndexEntries[keyof IndexEntries]> {
   readonly entries: readonly T[]
   readonly hasMore: boolean
-  /** Set for `waiting` and `oldest` if the queue has no index yet. The caller must then read the jobs. */
+  /**
+   * Set for `waiting` and `oldest` if the queue has no index yet, or if too many of its jobs are unreadable for the
+   * session. The caller must then read the jobs.
+   */
   readonly isMissing?: true
 }
+
+export const missingPage: IndexPage = { entries: [], hasMore: false, isMissing: true }
 
 /** The limits of one page: its number of entries, and the length of their JSON. */
 const entriesMax = 1000
 const pageLengthMax = 0x2_0000
+/** The most unreadable jobs that one read skips in the order of ready times, because a read takes a single turn. */
+const unreadableMax = 1000
 
 /** Serializes a page, and cuts it off where it becomes too long for a reply. */
 export function encodePage({ entries, hasMore, isMissing }: IndexPage): string {
@@ -108,10 +115,8 @@ export function countJobsIn(
   tree: DataTree,
   root: string,
   mayRead: (node: Znode) => boolean,
-): { readonly page: IndexPage | undefined; readonly visited: number } {
-  const folders = ['items', 'failed', 'inbox'].map((name) => tree.find(`${root}/${name}`))
-  if (folders.some((node) => node !== undefined && !mayRead(node))) return { page: undefined, visited: 0 }
-  const [items, failed, inbox] = folders
+): { readonly page: IndexPage; readonly visited: number } {
+  const [items, failed, inbox] = foldersOf.counts.map((name) => tree.find(`${root}/${name}`))
   let running = 0
   for (const [, own] of inbox?.parentsBelow() ?? []) if (mayRead(own)) running += own.numChildren
   const counts = {
@@ -123,12 +128,20 @@ export function countJobsIn(
 }
 
 /** The folders that a session must be allowed to list. */
-const foldersOf: Readonly<Partial<Record<IndexRead['view'], readonly string[]>>> = {
+const foldersOf: Readonly<Record<IndexRead['view'], readonly string[]>> = {
   items: ['items'],
   failed: ['failed'],
   groups: ['items', 'failed'],
+  blockers: [],
   waiting: ['items'],
   oldest: ['items'],
+  counts: ['items', 'failed', 'inbox'],
+}
+
+export function mayList(tree: DataTree, { path, view }: IndexRead, mayRead: (node: Znode) => boolean): boolean {
+  return foldersOf[view]
+    .map((name) => tree.find(`${path}/${name}`))
+    .every((node) => node === undefined || mayRead(node))
 }
 
 export class IndexReader {
@@ -138,6 +151,7 @@ export class IndexReader {
   readonly #mayRead: (node: Znode) => boolean
   /** The number of names that the reader has looked at. */
   visited = 0
+  #unreadable = 0
 
   constructor(tree: DataTree, index: DispatchIndex, clockMs: number, mayRead: (node: Znode) => boolean) {
     this.#tree = tree
@@ -146,17 +160,15 @@ export class IndexReader {
     this.#mayRead = mayRead
   }
 
-  /** Returns undefined if the session may not list the queue. */
-  read(read: IndexRead): IndexPage | undefined {
-    const nodes = (foldersOf[read.view] ?? []).map((folder) => this.#tree.find(`${read.path}/${folder}`))
-    if (nodes.some((node) => node !== undefined && !this.#mayRead(node))) return undefined
+  /** The caller must have checked `mayList`. */
+  read(read: IndexRead): IndexPage {
     const entries: IndexEntries[keyof IndexEntries][] = []
     const limit = Math.min(read.limit ?? entriesMax, entriesMax)
     for (const entry of this.#entriesOf(read, limit + 1)) {
       if (entries.length === limit) return { entries, hasMore: true }
       entries.push(entry)
     }
-    return { entries, hasMore: false }
+    return this.#unreadable > unreadableMax ? missingPage : { entries, hasMore: false }
   }
 
   *#entriesOf(read: IndexRead, count: number): Generator<IndexEntries[keyof IndexEntries]> {
@@ -195,10 +207,13 @@ export class IndexReader {
       if (isSought(options.group) && (after === undefined || isReadyBefore(after, job))) assigned.push(job)
     }
     this.visited += assignments.size
-    for (const job of byReadyTime.jobs(view === 'waiting' && group !== undefined ? group : isSought, after)) {
+    const groups = view === 'waiting' && group !== undefined ? group : isSought
+    for (const job of byReadyTime.jobs(groups, after, () => (this.visited += 1))) {
       while (assigned.first !== undefined && isReadyBefore(assigned.first, job)) yield assigned.pop() as ReadyJob
       this.visited += 1
       if (this.#find('items', job.name) !== undefined) yield job
+      else this.#unreadable += 1
+      if (this.#unreadable > unreadableMax) return
     }
     while (assigned.first !== undefined) yield assigned.pop() as ReadyJob
   }

@@ -127,16 +127,23 @@ export class ReadyOrder {
 
   /**
    * Yields, in order, the jobs that follow `after` in one group, or in all groups that a predicate accepts. The cost
-   * depends on the jobs that are yielded or precede `after`, and on the rejected groups among them. The index must not
-   * change meanwhile.
+   * depends on the jobs that are yielded or precede `after`, and on the rejected groups among them. `onSkip` is called
+   * for each job or group that precedes `after`. The index must not change meanwhile.
    */
-  *jobs(groups: string | ((group: string) => boolean), after?: ReadyJob): Generator<ReadyJob, void, undefined> {
+  *jobs(
+    groups: string | ((group: string) => boolean),
+    after?: ReadyJob,
+    onSkip?: () => void,
+  ): Generator<ReadyJob, void, undefined> {
     const subtrees = new Heap<Subtree>(isReadyBefore)
     const enter = (heap: TimeHeap<Placed> | undefined, at: number): void => {
       if (heap === undefined || at >= heap.items.length) return
       const subtree = { name: (heap.items[at] as Placed).name, readyAt: heap.times[at] as number, heap, at }
       if (after === undefined || isReadyBefore(after, subtree)) subtrees.push(subtree)
-      else split(subtree)
+      else {
+        onSkip?.()
+        split(subtree)
+      }
     }
     const split = ({ heap, at }: Subtree): void => {
       enter(heap, 2 * at + 1)

@@ -1,6 +1,8 @@
 /** Monitoring finds the oldest jobs in the dispatcher's index. It must agree with a scan, and must not read the backlog. */
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import type { RecipeContext } from '../../../lib/api/recipe-context.ts'
+import { DispatchIndex } from '../../../lib/core/jobs/dispatch-index.ts'
 import type { IndexRead } from '../../../lib/core/jobs/index-reads.ts'
 import { ReadyOrder, unplaced } from '../../../lib/core/jobs/ready-order.ts'
 import { ReplicatedState } from '../../../lib/core/state/apply.ts'
@@ -13,6 +15,7 @@ import type { JobRun } from '../../../lib/recipes/jobs/jobs.ts'
 import { jobItemOf, jobsPathsOf } from '../../../lib/recipes/jobs/jobs-tree.ts'
 import { firstDue } from '../../../lib/recipes/jobs/overview.ts'
 import type { Member } from '../../../lib/runtime/member.ts'
+import { ReadScheduler } from '../../../lib/runtime/sessions/read-scheduler.ts'
 import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { encodeRecords, readRecords } from '../../../lib/wire/stored.ts'
@@ -234,5 +237,66 @@ describe('monitoring', () => {
       const reading = stranger.recipeContext().session.getJobIndex({ path: paths.root, view, names: [] })
       await assert.rejects(ensemble.until(reading), { code: 'COORD_NO_AUTH' })
     }
+  })
+})
+
+describe('a read of the index cannot stall a member @slow', () => {
+  afterEach(() => mock.restoreAll())
+
+  /** Returns how many reads the member charges to the turn's budget for this one. */
+  async function chargeOf(ensemble: TestEnsemble, coord: Coord<unknown>, query: Partial<IndexRead>): Promise<number> {
+    const note = mock.method(ReadScheduler.prototype, 'note')
+    const { session } = coord.recipeContext()
+    await ensemble.until(session.getJobIndex({ path: paths.root, view: 'waiting', names: [], limit: 1, ...query }))
+    return note.mock.calls.reduce((sum, call) => sum + call.arguments[0], 0)
+  }
+
+  it('is charged for the jobs that precede its position', async () => {
+    await using ensemble = await start()
+    const [coord] = ensemble.coords
+    await ensemble.until(Promise.all(range(2000).map(() => coord.jobs('mails').submit(1))))
+    assert.ok((await chargeOf(ensemble, coord, { after: '', afterTime: Number.MAX_VALUE })) >= 10)
+  })
+
+  it('is charged for the running jobs', async () => {
+    await using ensemble = await start()
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.jobs('mails').work(() => ensemble.sleep(5000), { capacity: 100 }))
+    await ensemble.until(Promise.all(range(100).map(() => coord.jobs('mails').submit(1))))
+    assert.ok((await chargeOf(ensemble, coord, { view: 'oldest' })) >= 100)
+    await ensemble.advance(6000)
+  })
+
+  it('indexes a queue without a dispatcher only for a session that may list it, and is charged for that', async () => {
+    await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
+    const [owner, stranger] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
+    await ensemble.until(owner.addAuth('digest', 'payroll:pw'))
+    await ensemble.until(owner.create(paths.tasks, undefined, { parents: true, acl: CREATOR_ALL_ACL }))
+    await ensemble.until(owner.multi(range(300).map((index) => ({ type: 'create', path: `${paths.tasks}/${index}` }))))
+    await ensemble.until(stranger.sync())
+    const build = mock.method(DispatchIndex.prototype, 'build')
+    await assert.rejects(chargeOf(ensemble, stranger, { view: 'groups' }), { code: 'COORD_NO_AUTH' })
+    await chargeOf(ensemble, stranger, { view: 'blockers', names: ['absent'] })
+    assert.equal(build.mock.callCount(), 0)
+    assert.ok((await chargeOf(ensemble, owner, { view: 'groups' })) >= 300)
+  })
+
+  it('leaves a backlog that the session may not read to a scan in batches', async () => {
+    await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
+    const [owner, stranger] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
+    await ensemble.until(owner.addAuth('digest', 'payroll:pw'))
+    const ids = range(1500).map((index) => `secret-${index}`)
+    await ensemble.until(Promise.all(ids.map((id) => owner.jobs('mails').submit(1, { id }))))
+    await ensemble.until(Promise.all(ids.map((id) => owner.setAcl(`${paths.tasks}/${id}`, CREATOR_ALL_ACL))))
+    await ensemble.advance(5000)
+    await ensemble.until(stranger.jobs('mails').submit(1, { id: 'open' }))
+    const { session } = stranger.recipeContext()
+    const page = await ensemble.until(session.getJobIndex({ path: paths.root, view: 'oldest', names: [], limit: 1 }))
+    assert.deepEqual(page, { entries: [], hasMore: false, isMissing: true })
+    const { oldestAt, waits } = await ensemble.until(jobsNamed(stranger.recipeContext(), 'mails'))
+    assert.deepEqual(
+      waits.map(({ id, dueAt }) => [id, dueAt]),
+      [['open', oldestAt]],
+    )
   })
 })
