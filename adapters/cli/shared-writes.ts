@@ -1,4 +1,4 @@
-/** Combines the concurrent writes of a tree copy, so that sibling nodes share a request and a log entry. */
+/** Combines the concurrent writes of a tree copy, so that they share a request and a log entry. */
 import { hasCode } from '../../lib/base/errors.ts'
 import type { Client } from '../../lib/coord/client.ts'
 import { nameOf } from '../../lib/core/tree/path.ts'
@@ -16,7 +16,6 @@ type Write =
   | { readonly type: 'delete'; readonly path: string }
 
 interface Batch {
-  readonly parent: string
   readonly writes: Write[]
   bytes: number
   /** Resolves with whether the writes were made together. */
@@ -37,19 +36,18 @@ export class SharedWrites {
 
   /** After a conflict, each write of the batch is repeated alone, so that only the conflicting write rejects. */
   async write(write: Write): Promise<void> {
-    const parent = parentOf(write.path)
-    const isOrdered = write.type === 'create' && orderedFolders.includes(nameOf(parent))
-    if (!isOrdered && (await this.#add(parent, write))) return
+    const isOrdered = write.type === 'create' && orderedFolders.includes(nameOf(parentOf(write.path)))
+    if (!isOrdered && (await this.#add(write))) return
     if (write.type === 'delete') await this.#to.delete(write.path)
     else if (write.type === 'setData') await this.#to.setData(write.path, write.data)
     else await this.#to.create(write.path, write.data, { acl: write.acl, mode: write.mode, ttlMs: write.ttlMs })
   }
 
-  #add(parent: string, write: Write): Promise<boolean> {
+  #add(write: Write): Promise<boolean> {
     const bytes = bytesOf(write)
-    if (this.#open?.parent !== parent || this.#open.bytes + bytes > multiBytesMax) {
+    if (this.#open === undefined || this.#open.bytes + bytes > multiBytesMax) {
       const writes: Write[] = []
-      this.#open = { parent, writes, bytes: 0, isWritten: Promise.resolve(writes).then((all) => this.#send(all)) }
+      this.#open = { writes, bytes: 0, isWritten: Promise.resolve(writes).then((all) => this.#send(all)) }
     }
     this.#open.writes.push(write)
     this.#open.bytes += bytes

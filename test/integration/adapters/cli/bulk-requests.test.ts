@@ -49,6 +49,31 @@ describe('commands on large trees', () => {
     assert.equal((await coord.getData('/t/n299')).data, 'old')
   })
 
+  it('import shares entries between the children of different parents', async () => {
+    await fill('/t/', 'user')
+    await Promise.all(names.map((name) => coord.create(`/t/${name}/profile`, name)))
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.delete('/t', { recursive: true })
+    const entries = await entriesOfRestore()
+    assert.ok(entries < 20, `${entries}`)
+    assert.equal((await coord.getData('/t/n299/profile')).data, 'n299')
+  })
+
+  it('import reports a quota that a batch exceeds, and completes once it is lifted', async () => {
+    await fill('/t/', 'old')
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.delete('/t', { recursive: true })
+    await coord.create('/t')
+    await coord.setQuota('/t', { hardCount: 100 })
+    const { code, text } = await runCli(['import', folder.at('backup'), '/t'], { COORD_PEERS: coord.member.address })
+    assert.notEqual(code, 0)
+    assert.match(text, /quota/i)
+    assert.ok((await coord.getChildren('/t')).children.length < 100)
+    await coord.setQuota('/t', { hardCount: 1000 })
+    await entriesOfRestore()
+    assert.deepEqual((await coord.getChildren('/t')).children, names)
+  })
+
   it('import splits values that do not fit into one request', async () => {
     const sizes = [300_000, 0xf_ffff, 300_000, 100_000, 400_000, 400_000, 400_000]
     for (const [index, size] of sizes.entries()) await coord.create(`/t/${index}`, 'x'.repeat(size))
