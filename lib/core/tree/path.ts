@@ -45,16 +45,11 @@ function describeType(value: unknown): string {
   return value === null ? 'null' : typeof value
 }
 
-function validateCharacters(path: string): string | undefined {
-  for (let index = 1; index < path.length; index += 1) {
-    if (isForbidden(path.charCodeAt(index))) return `the character at index ${index} is not allowed`
-  }
-  return undefined
-}
+/** Control characters, surrogates, private use characters and the specials from U+FFF0 on. */
+const forbidden = /[^ -~\u00a0-\ud7ff\uf900-\uffef]/
 
-function isForbidden(unit: number): boolean {
-  if (unit < 0x7f) return unit <= 0x1f
-  return unit <= 0x9f || (unit >= 0xd800 && unit <= 0xf8ff) || unit >= 0xfff0
+function validateCharacters(path: string): string | undefined {
+  return forbidden.test(path) ? `the character at index ${path.search(forbidden)} is not allowed` : undefined
 }
 
 function validateSegments(path: string): string | undefined {
