@@ -1,24 +1,27 @@
 /** The client's side of a local credential (http-shared/local-credential.ts), for `connect` and the CLI's `--url`. */
-import type { IncomingHttpHeaders } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { localCredentialsMax, portHeader, readLocalCredentials } from '../http-shared/local-credential.ts'
+import { isLoopback } from '../http-shared/requests.ts'
 import { isLocalUrl } from './masking.ts'
 
-export class LocalCredentials {
-  /** The ports that members name as their own, by the host and port that were dialled. */
-  readonly #namedPorts = new Map<string, number>()
+const portOf = ({ port, protocol }: URL): number => Number(port) || (protocol === 'wss:' ? 443 : 80)
 
-  /** Takes note of a member's answer to the WebSocket upgrade. */
-  noteUpgrade(url: string, headers: IncomingHttpHeaders): void {
-    this.#namedPorts.set(new URL(url).host, Number(headers[portHeader]))
+export class LocalCredentials {
+  /** The ports of the members that were reached over loopback, under any host name. The most recent is the first. */
+  #reached: readonly number[] = []
+
+  /** Takes note of a member's answer to the WebSocket upgrade. It names its own port, in case that was forwarded. */
+  noteUpgrade(url: string, { headers, socket }: IncomingMessage): void {
+    if (!isLoopback(socket.remoteAddress ?? '')) return
+    const port = Number(headers[portHeader]) || portOf(new URL(url))
+    this.#reached = [...new Set([port, ...this.#reached])].slice(0, localCredentialsMax)
   }
 
-  /** Reads the credentials of the members whose addresses are loopback URLs. */
+  /** Reads the credentials of the members that were reached over loopback, and then of those with loopback URLs. */
   async read(addresses: readonly string[]): Promise<readonly string[]> {
-    const ports = addresses
-      .map((address) => new URL(address))
-      .filter(isLocalUrl)
-      .map(({ host, port, protocol }) => this.#namedPorts.get(host) || Number(port) || (protocol === 'wss:' ? 443 : 80))
-    const found = await Promise.all([...new Set(ports)].map(readLocalCredentials))
+    // Not every runtime reports the upgrade.
+    const local = addresses.map((address) => new URL(address)).filter(isLocalUrl)
+    const found = await Promise.all([...new Set([...this.#reached, ...local.map(portOf)])].map(readLocalCredentials))
     return found.flat().slice(0, localCredentialsMax)
   }
 }

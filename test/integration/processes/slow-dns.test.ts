@@ -32,7 +32,7 @@ import { serveClients } from './adapters/clients/index.ts'
 import { connectZooKeeper } from './adapters/zookeeper/index.ts'
 import { joinEnsemble } from './lib/index.ts'
 const [unused, port] = JSON.parse(process.env.PORTS)
-await serveClients(await joinEnsemble(), { port, authenticate: () => ({ access: 'write' }) })
+await serveClients(await joinEnsemble(), { port })
 const connectByName = () => connect('ws://orders-0:' + port)
 await (await connectByName()).close()
 connect('ws://slow-1:' + unused).catch(() => {})
