@@ -2,7 +2,8 @@
 import type { IncomingMessage } from 'node:http'
 import { localCredentialsMax, portHeader, readLocalCredentials } from '../http-shared/local-credential.ts'
 import { isLoopback } from '../http-shared/requests.ts'
-import { isLocalUrl } from './masking.ts'
+
+export const isLocalUrl = ({ hostname }: URL): boolean => isLoopback(hostname.replace(/^\[|\]$/g, ''))
 
 const portOf = ({ port, protocol }: URL): number => Number(port) || (protocol === 'wss:' ? 443 : 80)
 
