@@ -1,6 +1,9 @@
 /** What it costs to pass a permit, a lock or a value from one remote client to another. */
 import assert from 'node:assert/strict'
+import { ignoring } from '../../../lib/base/errors.ts'
 import type { Client, Coord, Lock } from '../../../lib/index.ts'
+import { Random } from '../../../lib/testing/random.ts'
+import { seedsToRun } from '../../support/seeds.ts'
 import { testWith } from '../../support/with-fixture.ts'
 import { VirtualFleet } from '../remote/fleet.ts'
 
@@ -92,4 +95,65 @@ describe('the calls that one frame of replies causes', () => {
     await fleet.until(Promise.all([0, 5, 10, 15].map(writeTwice)))
     assert.equal(sent.frames - before, 2)
   })
+})
+
+describe('hand-overs among impatient callers whose connections break @slow', () => {
+  /** Runs `work` in four loops on each of three clients, and returns once all loops have ended. */
+  async function disturb(
+    fleet: VirtualFleet,
+    random: Random,
+    work: (client: Client<number>, loop: number) => Promise<void>,
+  ): Promise<void> {
+    const remotes = range(3).map(() => fleet.connect<number>({ valueEncoding: 'json', sessionTimeoutMs: 60_000 }))
+    let isOver = false
+    const loops = [...remotes, ...remotes, ...remotes, ...remotes].map(async ({ client }, loop) => {
+      while (!isOver) await work(client, loop).catch(ignoring('COORD_TIMEOUT'))
+    })
+    for (const _ of range(15)) {
+      await fleet.advance(random.between(100, 500))
+      fleet.cut(random.pick(remotes))
+    }
+    isOver = true
+    await fleet.until(Promise.all(loops))
+    await fleet.advance(5000)
+    for (const { client } of remotes) assert.deepEqual(await fleet.until(client.getEphemerals('/')), [])
+  }
+
+  for (const seed of seedsToRun(3)) {
+    const start = () => VirtualFleet.start({ seed, delayMs: { min: 1, max: 8 } })
+
+    for (const permits of [1, 3])
+      it(`never exceed ${permits} permits (seed ${seed})`, async () => {
+        await using fleet = await start()
+        const random = new Random(seed, 'callers')
+        let [holders, leases] = [0, 0]
+        await disturb(fleet, random, async (client) => {
+          const lease = await client.semaphore('/s', permits).acquire({ timeoutMs: random.pick([30, 150, 2000]) })
+          leases += 1
+          assert.ok(++holders <= permits)
+          await fleet.sleep(random.between(0, 30))
+          holders -= 1
+          await lease.release()
+        })
+        assert.ok(leases > 20, `${leases} leases`)
+      })
+
+    it(`deliver exactly the values whose put succeeds (seed ${seed})`, async () => {
+      await using fleet = await start()
+      const random = new Random(seed, 'callers')
+      const [put, taken]: [number[], number[]] = [[], []]
+      let count = 0
+      await disturb(fleet, random, async (client, loop) => {
+        const [channel, timeoutMs] = [client.synchronousQueue('/c'), random.pick([30, 150, 2000])]
+        if (loop < 7) taken.push(await channel.take({ timeoutMs }))
+        else {
+          const value = count++
+          await channel.put(value, { timeoutMs })
+          put.push(value)
+        }
+      })
+      assert.deepEqual(taken.toSorted(), put.toSorted())
+      assert.ok(put.length > 20, `${put.length} values`)
+    })
+  }
 })

@@ -130,6 +130,15 @@ describe('a restarted member that may have lost its lock state @slow', () => {
     await passes(fleet, lock, second.client)
   })
 
+  test('waits for a stalled consumer whose only ephemeral nodes come from a claim operation', async (fleet) => {
+    const [first, second] = [fleet.connect(options), fleet.connect(options)]
+    await fleet.until(second.client.queue('/q').put(Uint8Array.of(1)))
+    const item = await fleet.until(first.client.queue('/q').take())
+    first.process.pause(timeoutMs * 0.7)
+    await restarted(fleet)
+    await passes(fleet, item, second.client)
+  })
+
   test('does not regrant a lock that a stalled client acquired just before the crash', async (fleet) => {
     const first = fleet.connect({ ...options, sessionTimeoutMs: 500 })
     const [second, last] = [fleet.connect(options), fleet.connect(options)]

@@ -1,8 +1,10 @@
 /** `counter.add` has the same effects in the state machine as with compare-and-set. */
 import assert from 'node:assert/strict'
-import type { Coord } from '../../../../lib/index.ts'
+import type { Coord, CoordError } from '../../../../lib/index.ts'
 import { contextOf } from '../../../../lib/recipes/common/target.ts'
 import { belowRoot } from '../../../../lib/runtime/sessions/client-root.ts'
+import { Random } from '../../../../lib/testing/random.ts'
+import { seedsToRun } from '../../../support/seeds.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { VirtualFleet } from '../../remote/fleet.ts'
 
@@ -156,6 +158,86 @@ describe('counter.add in the state machine', () => {
     await assert.rejects(aborted, { name: 'AbortError' })
     assert.deepEqual(await fleet.until(Promise.all([first, last])), [1, 101])
   })
+
+  test('applies the other adds of a request once if some are aborted in flight', async ({ fleet, remote }) => {
+    const [counter, abort] = [remote.client.counter('/n'), new AbortController()]
+    const aborted = Promise.allSettled([10, 20].map((amount) => counter.add(amount, { signal: abort.signal })))
+    const [kept, set] = [counter.add(100), counter.compareAndSet(130, 0)]
+    await fleet.advance(10)
+    abort.abort()
+    assert.deepEqual(
+      (await aborted).map(({ status }) => status),
+      ['rejected', 'rejected'],
+    )
+    assert.deepEqual(await fleet.until(Promise.all([kept, set])), [130, true])
+  })
+
+  test('shows every sum of a burst to watchers whose connection breaks @slow', async ({
+    fleet,
+    remote,
+    coord,
+    add,
+  }) => {
+    await add('/n', 0)
+    const cache = await fleet.until(remote.client.cache('/n'))
+    let changes = 0
+    await fleet.until(remote.client.addWatch('/n', 'persistent', () => changes++))
+    const sums: unknown[] = []
+    const watched = (async () => {
+      for await (const event of remote.client.watch('/n', { includeData: true }))
+        if (event.type === 'changed' && sums.push(event.data) === 2500) return
+    })()
+    await fleet.advance(500)
+    const added = await fleet.until(Promise.all(Array.from({ length: 2500 }, () => coord.counter('/n').add())))
+    await fleet.advance(60)
+    fleet.cut(remote)
+    await fleet.until(watched)
+    await fleet.advance(1000)
+    assert.deepEqual([sums, changes, cache.value], [added, 2500, 2500])
+  })
+
+  test('stops a burst at a hard quota', async ({ fleet, remote, coord, add }) => {
+    await add('/n', 5)
+    await fleet.until(coord.setQuota('/n', { hardBytes: 1 }))
+    const results = await fleet.until(Promise.allSettled([2, 2, 2, -3].map((n) => remote.client.counter('/n').add(n))))
+    assert.deepEqual(
+      results.map((result) => (result.status === 'fulfilled' ? result.value : result.reason.code)),
+      [7, 9, 'COORD_QUOTA_EXCEEDED', 6],
+    )
+  })
+
+  for (const seed of seedsToRun(4))
+    it(`returns no sum twice, and loses none, through partitions and crashes (seed ${seed}) @slow`, async () => {
+      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 1, max: 8 } })
+      const random = new Random(seed, 'faults')
+      const remotes = [0, 1].map(() => fleet.connect({ requestTimeoutMs: 600, sessionTimeoutMs: 2000 }))
+      const sums: number[] = []
+      const calls: Promise<unknown>[] = []
+      let unknown = 0
+      const noteFailure = (error: CoordError): void => {
+        if (error.code === 'COORD_CONNECTION_LOSS') unknown += 1
+      }
+      for (let step = 1; step <= 400; step += 1) {
+        const counter = random.pick(remotes).client.counter('/n')
+        for (let left = random.between(1, 6); left > 0; left -= 1)
+          calls.push(counter.add().then((sum) => sums.push(sum), noteFailure))
+        if (random.chance(0.05)) calls.push(counter.compareAndSet(-1, 0).catch(() => {}))
+        await fleet.advance(random.between(0, 60))
+        if (step % 80 === 20) fleet.isolate(random.pick(remotes))
+        if (step % 80 === 40) fleet.separate(random.pick(fleet.machines))
+        if (step % 80 === 70) fleet.world.network.heal()
+        if (step % 160 !== 0) continue
+        const machine = random.pick(fleet.machines)
+        fleet.crash(machine)
+        await fleet.until(fleet.startMember(machine))
+      }
+      await fleet.until(Promise.all(calls))
+      await fleet.advance(10_000)
+      const total = await fleet.until(fleet.connect().client.counter('/n').get({ consistency: 'linearizable' }))
+      assert.equal(new Set(sums).size, sums.length)
+      assert.ok(sums.length > 300 && Math.max(...sums) <= total)
+      assert.ok(total <= sums.length + unknown, `${total} applied, ${sums.length} confirmed, ${unknown} unknown`)
+    })
 
   for (const compatibleWith of [undefined, '0.13.0'])
     it(`keeps a burst below the limit on outstanding calls at level ${compatibleWith ? 11 : 12} @slow`, async () => {

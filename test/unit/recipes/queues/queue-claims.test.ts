@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { ignoring } from '../../../../lib/base/errors.ts'
 import { hasLevel12 } from '../../../../lib/core/features.ts'
+import { passedMax } from '../../../../lib/core/queues/protocol.ts'
 import type { Client, Coord } from '../../../../lib/index.ts'
 import { contextOf } from '../../../../lib/recipes/common/target.ts'
-import { createsEphemeral } from '../../../../lib/runtime/grace/client-holders.ts'
 import type { AuditRecord } from '../../../../lib/runtime/sessions/audit-trail.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 import { seedsToRun } from '../../../support/seeds.ts'
@@ -178,6 +178,25 @@ describe('the claim operation', () => {
     }
   })
 
+  test('deletes no waiter without permission, and none outside its queue', async ({ fleet, client, coord, fill }) => {
+    await fill(1)
+    await fleet.until(coord.create('/outside', 0))
+    await fleet.until(coord.create('/q/line/w', 0, { mode: 'ephemeral', parents: true }))
+    await fleet.until(coord.setAcl('/q/line', anyone('cr')))
+    for (const waiter of ['w', '../../outside', '', '\0']) {
+      const answer = await fleet.until(contextOf(client).session.decide('/q', { ...claim, waiter }))
+      assert.equal(answer.isDeclined, true)
+    }
+    for (const path of ['/outside', '/q/line/w']) assert.ok(await fleet.until(coord.exists(path)))
+    assert.deepEqual(await fleet.until(client.getEphemerals('/q')), [])
+  })
+
+  test('declines to pass too many items', async ({ fleet, client, fill }) => {
+    await fill(1)
+    const passed = range(passedMax + 1).map(String)
+    assert.equal((await fleet.until(contextOf(client).session.decide('/q', { ...claim, passed }))).isDeclined, true)
+  })
+
   test('is audited as its transaction', async ({ fleet, client, fill }) => {
     await fill(1)
     const records: unknown[] = []
@@ -188,9 +207,23 @@ describe('the claim operation', () => {
     assert.deepEqual(records, [paths.map((path) => ({ type: 'create', path, mode: 'ephemeral' }))])
   })
 
-  it('makes its session a holder for the restart grace period', () => {
-    const request = { type: 'write', operation: { type: 'decide', path: '/q', request: claim } }
-    assert.equal(createsEphemeral(request as never), true)
+  it('drains a queue that has used up the memory budget @slow', async () => {
+    const join = { valueEncoding: 'json', memoryBudget: 2 ** 21 } as const
+    await using fleet = await VirtualFleet.start({ members: 1, join })
+    const coord = fleet.machine.coord as Coord
+    await fleet.until(Promise.all(range(5).map((value) => coord.queue('/q').put(value))))
+    for (const index of range(5))
+      await fleet.until(coord.create(`/ballast-${index}`, 'x'.repeat(900_000), { mode: 'ephemeral' }))
+    await assert.rejects(fleet.until(coord.queue('/q').put(5)), { code: 'COORD_QUOTA_EXCEEDED' })
+    const { name } = await fleet.until(contextOf(coord).session.decide('/q', claim))
+    assert.equal(name, 'i-0000000000')
+    for (const _ of range(4))
+      await fleet.until(
+        coord
+          .queue('/q')
+          .take()
+          .then((item) => item.done()),
+      )
   })
 
   test('withdraws only its own claim after an unknown outcome', async ({ fleet, coord, fill }) => {
