@@ -152,7 +152,10 @@ describe('hand-overs among impatient callers whose connections break @slow', () 
           put.push(value)
         }
       })
-      assert.deepEqual(taken.toSorted(), put.toSorted())
+      assert.deepEqual(
+        taken.toSorted((a, b) => a - b),
+        put.toSorted((a, b) => a - b),
+      )
       assert.ok(put.length > 20, `${put.length} values`)
     })
   }
