@@ -31,8 +31,10 @@ describe('a session loss notification', () => {
 })
 
 describe('a session that is lost while calls are queued', () => {
-  const kinds: Readonly<Record<string, (client: Client<Uint8Array>) => Promise<unknown>>> = {
-    'counter updates': (client) => client.counter('/c').add(1),
+  const kinds: Readonly<Record<string, (client: Client<Uint8Array>, index: number) => Promise<unknown>>> = {
+    // Consecutive adds are in flight together, so only those behind a compare-and-set are queued.
+    'counter updates': (client, index) =>
+      index === 100 ? client.counter('/c').compareAndSet(100, 0) : client.counter('/c').add(1),
     'job submissions': (client) => client.jobs('mails').submit(new Uint8Array(1)),
   }
   for (const [name, call] of Object.entries(kinds))
@@ -47,7 +49,7 @@ describe('a session that is lost while calls are queued', () => {
         const { client, process } = fleet.connect({ sessionTimeoutMs })
         await fleet.until(client.exists('/c'))
         // Jobs are submitted in batches of 100.
-        const all = Promise.allSettled(Array.from({ length: 150 }, () => call(client)))
+        const all = Promise.allSettled(Array.from({ length: 150 }, (_, index) => call(client, index)))
         await fleet.advance(losesReplies ? 5 : 45)
         process.pause(2 * sessionTimeoutMs)
         if (losesReplies) fleet.cut({ process })
