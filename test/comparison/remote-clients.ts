@@ -20,7 +20,8 @@ const virtualEpoch = Date.UTC(2026, 0, 1)
 const active: RemoteClients[] = []
 
 class VirtualSocket extends Duplex {
-  readonly remoteAddress = '127.0.0.1'
+  /** Not loopback, or the client would read local credentials from real files, for which virtual time does not wait. */
+  readonly remoteAddress = '192.0.2.1'
   readonly #ensemble: TestEnsemble
   peer: VirtualSocket
   /** Holds back what this socket sends, while its peer's process is frozen. */
