@@ -137,6 +137,7 @@ const others = [
   'Election.isWorking',
   'Held.hasSignal',
   'Held.hasToldEnd',
+  'Held.isOwned',
   'Lock.isWorking',
   'Worker.isWorking',
   'GroupView.isClosed',
