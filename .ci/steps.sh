@@ -41,7 +41,9 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated npm run test:slow -- --jobs 1
+      # One process for all slow tests would exceed the default heap limit.
+      simulated npm run test:slow -- --jobs 1 unit/recipes/
+      simulated npm run test:slow -- --jobs 1 --skip unit/recipes/
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       ;;
     gate-simulation)
