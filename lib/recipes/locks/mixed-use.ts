@@ -23,6 +23,5 @@ export function requireNoLock(path: string, children: readonly string[]): void {
 export async function requireNoLease(session: RecipeSession, path: string, signal?: AbortSignal): Promise<void> {
   // A node that the session may not read can be the application's own.
   const names = await listChildren(session, below(path, 'leases'), { signal }).catch(ignoring('COORD_NO_AUTH'))
-  // So can a node that is named by a hash or UUID. Only release 0.1.0 created leases without a sequence number.
-  if (names?.some((name) => isLease(name) && name.includes('-')) === true) throw mixedUseError(path)
+  if (names?.some(isLease) === true) throw mixedUseError(path)
 }
