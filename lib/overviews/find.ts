@@ -23,8 +23,8 @@ interface FoundWork {
 }
 
 /**
- * The maximum number of children to inspect at a time. The search goes on to a node's next children only if these
- * included a recipe, because such a node usually contains locks or application records.
+ * The page size for listing a node's children. The search reads the next page only if the last one contained a recipe,
+ * because a node with that many other children usually holds locks or application records.
  */
 const childrenMax = 1000
 

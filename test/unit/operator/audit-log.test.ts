@@ -284,7 +284,7 @@ describe('audited operator changes', () => {
       })(),
     ))
 
-  describe('with a .history that a stranger has created', () => {
+  describe('with a .history that an untrusted client has created', () => {
     const acl = [{ scheme: 'digest', id: 'ann:x', permissions: 'cdrwa' }]
     const by = 'operator ann on laptop'
     const set = (path: string, text: string) => operator.setData(path, utf8.encode(text), undefined, `to ${text}`)
@@ -333,7 +333,7 @@ describe('audited operator changes', () => {
           })(),
         ))
 
-    it('ignore what the stranger adds or rewrites after the node was protected', () =>
+    it('ignore what that client adds or rewrites after the node was protected', () =>
       ensemble.until(
         (async () => {
           await a.create('/secret', 'first')
@@ -353,7 +353,7 @@ describe('audited operator changes', () => {
       ))
 
     for (const obstacle of ['the next name', 'a child of the oldest revision'])
-      it(`fail instead of retrying for ever if the stranger has created ${obstacle}`, async () => {
+      it(`fail instead of retrying for ever if that client has created ${obstacle}`, async () => {
         await ensemble.until(a.create('/limit', '1'))
         const isName = obstacle === 'the next name'
         for (let count = 0; count < (isName ? 0 : 20); count += 1) await ensemble.until(forge('other'))
