@@ -36,6 +36,26 @@ describe('the declaration of partitions', () => {
     assert.deepEqual(events, ['start a1', 'start b1', 'stop b1', 'start b2'])
   })
 
+  for (const kind of ['partition', 'submitted task'])
+    test(`runs the new value if a ${kind} returns before the master has noticed the change`, async (ensemble) => {
+      const [coord, other] = ensemble.coords
+      const shards = coord.workers<string>('/shards')
+      const started: string[] = []
+      const untilChanged = async (value: string): Promise<void> => {
+        started.push(value)
+        if (value === 'old') await new Promise((watch) => void coord.exists('/shards/tasks/k-a', { watch }))
+      }
+      await ensemble.until(shards.work(untilChanged))
+      await ensemble.until<unknown>(
+        kind === 'partition' ? shards.partition({ a: 'old' }) : shards.submit('old', { id: 'a' }),
+      )
+      await ensemble.advance(1000)
+      await ensemble.until(other.workers('/shards').partition({ a: 'new' }))
+      await ensemble.advance(1000)
+      assert.deepEqual(started, ['old', 'new'])
+      assert.equal(await ensemble.until(keysOf(shards)), '')
+    })
+
   test('applies one whole list if two processes declare at once', async (ensemble) => {
     const [old, next] = [ensemble.coords[0].workers('/shards'), ensemble.coords[1].workers('/shards')]
     await ensemble.until(Promise.all([old.partition({ all: 1 }), next.partition({ first: 1, second: 2 })]))
