@@ -247,6 +247,8 @@ describe('a read of the index cannot stall a member @slow', () => {
   async function chargeOf(ensemble: TestEnsemble, coord: Coord<unknown>, query: Partial<IndexRead>): Promise<number> {
     const note = mock.method(ReadScheduler.prototype, 'note')
     const { session } = coord.recipeContext()
+    // `restoreAll` would reinstall a mock that another mock has covered, and it would record every later test's reads.
+    using _ = { [Symbol.dispose]: () => note.mock.restore() }
     await ensemble.until(session.getJobIndex({ path: paths.root, view: 'waiting', names: [], limit: 1, ...query }))
     return note.mock.calls.reduce((sum, call) => sum + call.arguments[0], 0)
   }
