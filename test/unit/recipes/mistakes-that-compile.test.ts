@@ -79,7 +79,9 @@ describe('a mistake that compiles', () => {
     const options = { parse: (value: unknown) => (typeof value === 'number' ? value : assert.fail('not a number')) }
     const [limit, limits] = [await coord.cache('/limit', options), await coord.treeCache('/limits', options)]
     await limit.set(1)
-    await assert.rejects(limit.set('ten'), /not a number/)
+    const withStep = { name: 'TypeError', message: /not a number.*newer format through a cache without parse/ }
+    await assert.rejects(limit.set('ten'), withStep)
+    await assert.rejects(limit.set('ten'), ({ cause }: Error) => cause instanceof assert.AssertionError)
     await assert.rejects(limit.set({ toJSON: () => 'ten' }), /not a number/)
     await assert.rejects(limit.rollOut('ten', { percent: 100 }), /not a number/)
     await assert.rejects(limits.publish({ a: 1, b: 'ten' }), /not a number/)

@@ -34,6 +34,11 @@ describe('the health probe handler', () => {
     assert.equal((await probe(coord, 'live')).status, 200)
   })
 
+  test('names the replacement of mayStop, and lists only its handlers', (_ensemble, [coord]) => {
+    assert.throws(() => Reflect.get(health(coord), 'mayStop'), { name: 'TypeError', message: /serve canStop/ })
+    assert.deepEqual(Object.keys({ ...health(coord) }), ['live', 'ready', 'canStop'])
+  })
+
   it('fails the liveness probe after the member has stopped permanently', async () => {
     await using ensemble = await createTestEnsemble({ size: 4, voters: 3, seed: 7 })
     const [a, , , removed] = ensemble.coords
