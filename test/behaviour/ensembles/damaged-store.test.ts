@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import type { Machine } from '../../../lib/testing/world.ts'
 import { followerOf, leaderFirst } from '../../support/coords.ts'
+import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 describe('recovery from a damaged store @slow', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {
@@ -57,6 +59,44 @@ describe('recovery from a damaged store @slow', () => {
       attempts.map(({ status }) => status),
       ['rejected', 'rejected', 'rejected'],
     )
+  })
+})
+
+describe('an empty founder beside a founder with a damaged store @slow', () => {
+  async function stopped(members: number): Promise<readonly [VirtualFleet, Machine, Machine, ...Machine[]]> {
+    const fleet = await VirtualFleet.start({ members, durable: true, join: { joinTimeoutMs: 20_000 } })
+    const [empty, damaged, ...others] = fleet.machines as [Machine, Machine, ...Machine[]]
+    await fleet.until((empty.coord as Coord).create('/kept'))
+    await fleet.advance(1000)
+    for (const machine of fleet.machines) fleet.crash(machine)
+    empty.disk.wipe()
+    damaged.disk.flipBit(0.5)
+    return [fleet, empty, damaged, ...others]
+  }
+
+  it('joins the ensemble of the founders that start later', async () => {
+    const [started, empty, damaged, ...others] = await stopped(5)
+    await using fleet = started
+    const early = Promise.all([empty, damaged].map((machine) => fleet.startMember(machine)))
+    const late = fleet.sleep(3000).then(() => Promise.all(others.map((machine) => fleet.startMember(machine))))
+    const [coords] = await fleet.until(Promise.all([early, late]))
+    for (const coord of coords) assert.ok(await fleet.until(coord.exists('/kept')))
+  })
+
+  it('names that founder if no ensemble exists, and bootstraps one once the store is moved aside', async () => {
+    const [started, , damaged, ...others] = await stopped(3)
+    await using fleet = started
+    for (const { disk } of others) disk.wipe()
+    const outcomes = fleet.machines.map((machine) =>
+      assert.rejects(fleet.startMember(machine), {
+        code: 'COORD_TIMEOUT',
+        message: machine === damaged ? /damaged/ : new RegExp(`founder at ${damaged.address} .* store is damaged`),
+      }),
+    )
+    await fleet.until(Promise.all(outcomes))
+    for (const machine of fleet.machines) fleet.crash(machine)
+    damaged.disk.wipe()
+    await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
   })
 })
 

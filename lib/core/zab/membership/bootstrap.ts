@@ -119,7 +119,8 @@ function query(zab: Zab): void {
     if (restores !== undefined) restoring.push([address, restores])
     if (address === zab.self.address) members.push(zab.self)
     if (link?.presence === undefined || !isBlank(link.presence)) continue
-    if (!isSameList(zab, link)) return
+    // A founder with a damaged store announces no list. It may belong to an ensemble that has not been reached yet.
+    if (link.presence.founders.length === 0 || !isSameList(zab, link)) return
     members.push(link.peer)
     areOthersBlank &&= link.presence.state === 'blank'
     epoch = Math.max(epoch, link.presence.acceptedEpoch)
