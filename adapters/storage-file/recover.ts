@@ -9,7 +9,7 @@
  */
 
 import type { Checkpoint, ChunkTaker, LogRecord } from '../../lib/ports/index.ts'
-import { setImmediate } from '../../lib/system/ambient.ts'
+import { nextTurn } from '../../lib/system/system-timers.ts'
 import { StoreFault } from '../storage-shared/store-fault.ts'
 import { decodeChange } from './change.ts'
 import { readCheckpoint } from './checkpoint-file.ts'
@@ -26,7 +26,6 @@ import type { Position } from './write-ahead-log.ts'
  * frames.
  */
 const changesAtOnce = 500
-const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 export interface Recovered {
   readonly ledger: Ledger

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout } from './ambient.ts'
+import { clearTimeout, setImmediate, setTimeout } from './ambient.ts'
 import type { Timers } from './sleep.ts'
 
 /** For adapters, which have no `Clock`. */
@@ -8,3 +8,5 @@ export const systemTimers: Timers = {
     return { cancel: () => clearTimeout(timer) }
   },
 }
+
+export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))

@@ -51,8 +51,8 @@ function fetchAnswer(method: string, query: Query = {}, signal?: AbortSignal): P
   return request({ ask: method, ...query }, { signal: signal === undefined ? limit : AbortSignal.any([signal, limit]) })
 }
 
-export async function fetchQueryJson<T>(method: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
-  return (await (await fetchAnswer(method, query, signal)).json()) as T
+export async function fetchQueryJson<T>(method: string, query: Query): Promise<T> {
+  return (await (await fetchAnswer(method, query)).json()) as T
 }
 
 export function change(name: string, body: object): Promise<Response> {
