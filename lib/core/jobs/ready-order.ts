@@ -23,69 +23,37 @@ export interface ReadyJob {
   readonly readyAt: number
 }
 
-const isBefore = (time: number, name: string, otherTime: number, otherName: string): boolean =>
-  time === otherTime ? name < otherName : time < otherTime
+export const isReadyBefore = (a: ReadyJob, b: ReadyJob): boolean =>
+  a.readyAt === b.readyAt ? a.name < b.name : a.readyAt < b.readyAt
 
-export const isReadyBefore = (a: ReadyJob, b: ReadyJob): boolean => isBefore(a.readyAt, a.name, b.readyAt, b.name)
+const isNameBefore = (a: Placed, b: Placed): boolean => a.name < b.name
 
-/**
- * A binary min-heap that deletes eagerly, unlike `Heap`, so that a read never meets obsolete items. The times have their
- * own array, because a field would take three times the memory.
- */
-interface TimeHeap<T extends Placed> {
-  readonly items: T[]
-  readonly times: number[]
+function setPosition(item: Placed, index: number): void {
+  item.position = index
 }
 
-/** Moves an item up or down from the index `start`, whose previous item it replaces. */
-function place<T extends Placed>(heap: TimeHeap<T>, item: T, time: number, start: number): void {
-  const { items, times } = heap
-  const { name } = item
-  let at = start
-  for (let above = (at - 1) >> 1; at > 0; at = above, above = (at - 1) >> 1) {
-    if (!isBefore(time, name, times[above] as number, (items[above] as T).name)) break
-    put(heap, items[above] as T, times[above] as number, at)
-  }
-  for (let left = 2 * at + 1; left < items.length; left = 2 * at + 1) {
-    const right = left + 1
-    const isRight =
-      right < items.length &&
-      isBefore(times[right] as number, (items[right] as T).name, times[left] as number, (items[left] as T).name)
-    const child = isRight ? right : left
-    if (!isBefore(times[child] as number, (items[child] as T).name, time, name)) break
-    put(heap, items[child] as T, times[child] as number, at)
-    at = child
-  }
-  put(heap, item, time, at)
-}
-
-function put<T extends Placed>({ items, times }: TimeHeap<T>, item: T, time: number, at: number): void {
-  items[at] = item
-  times[at] = time
-  item.position = at
-}
-
-function remove<T extends Placed>(heap: TimeHeap<T>, item: T): void {
-  const [last, time] = [heap.items.pop() as T, heap.times.pop() as number]
-  if (last !== item) place(heap, last, time, item.position)
-  item.position = unplaced
-}
-
-interface Group extends TimeHeap<Placed>, Placed {
+/** A group's jobs, ranked by their ready time. They are deleted eagerly, so that a read never meets obsolete ones. */
+class Group extends Heap<Placed> implements Placed {
   readonly group: string
   /** The name of the first job. */
-  name: string
+  name = ''
+  position: number = unplaced
+
+  constructor(group: string) {
+    super(isNameBefore, setPosition)
+    this.group = group
+  }
 }
 
 /** A subtree of a heap that a traversal has yet to visit, and its first job. */
 interface Subtree extends ReadyJob {
-  readonly heap: TimeHeap<Placed>
+  readonly heap: Heap<Placed> | Heap<Group>
   readonly at: number
 }
 
 export class ReadyOrder {
   readonly #groups = new Map<string, Group>()
-  readonly #firsts: TimeHeap<Group> = { items: [], times: [] }
+  readonly #firsts = new Heap<Group>(isNameBefore, setPosition)
   #size = 0
 
   /** The memory of the index, in units of one due job. */
@@ -95,16 +63,10 @@ export class ReadyOrder {
 
   add(group: string, job: Placed, readyAt: number): void {
     this.#size += 1
-    const known = this.#groups.get(group)
-    if (known !== undefined) {
-      place(known, job, readyAt, known.items.length)
-      if (job.position === 0) this.#moveGroup(known)
-      return
-    }
-    job.position = 0
-    const created = { group, name: job.name, position: this.#groups.size, items: [job], times: [readyAt] }
-    this.#groups.set(group, created)
-    this.#moveGroup(created)
+    const known = this.#groups.get(group) ?? new Group(group)
+    if (known.size === 0) this.#groups.set(group, known)
+    known.push(job, readyAt)
+    if (job.position === 0) this.#moveGroup(known)
   }
 
   /** Does nothing if the job is not in the order. */
@@ -113,16 +75,18 @@ export class ReadyOrder {
     this.#size -= 1
     const known = this.#groups.get(group) as Group
     const wasFirst = job.position === 0
-    remove(known, job)
-    if (known.items.length === 0) {
+    known.removeAt(job.position)
+    job.position = unplaced
+    if (known.size === 0) {
       this.#groups.delete(group)
-      remove(this.#firsts, known)
+      this.#firsts.removeAt(known.position)
     } else if (wasFirst) this.#moveGroup(known)
   }
 
   #moveGroup(group: Group): void {
-    group.name = (group.items[0] as Placed).name
-    place(this.#firsts, group, group.times[0] as number, group.position)
+    group.name = (group.first as Placed).name
+    if (group.position === unplaced) this.#firsts.push(group, group.rankAt(0))
+    else this.#firsts.replaceAt(group.position, group, group.rankAt(0))
   }
 
   /**
@@ -136,9 +100,9 @@ export class ReadyOrder {
     onSkip?: () => void,
   ): Generator<ReadyJob, void, undefined> {
     const subtrees = new Heap<Subtree>(isReadyBefore)
-    const enter = (heap: TimeHeap<Placed> | undefined, at: number): void => {
-      if (heap === undefined || at >= heap.items.length) return
-      const subtree = { name: (heap.items[at] as Placed).name, readyAt: heap.times[at] as number, heap, at }
+    const enter = (heap: Subtree['heap'] | undefined, at: number): void => {
+      if (heap === undefined || at >= heap.size) return
+      const subtree = { name: (heap.at(at) as Placed).name, readyAt: heap.rankAt(at), heap, at }
       if (after === undefined || isReadyBefore(after, subtree)) subtrees.push(subtree)
       else {
         onSkip?.()
@@ -148,7 +112,7 @@ export class ReadyOrder {
     const split = ({ heap, at }: Subtree): void => {
       enter(heap, 2 * at + 1)
       enter(heap, 2 * at + 2)
-      const group = heap === this.#firsts ? this.#firsts.items[at] : undefined
+      const group = heap === this.#firsts ? this.#firsts.at(at) : undefined
       if (group !== undefined && typeof groups !== 'string' && groups(group.group)) enter(group, 0)
     }
     enter(typeof groups === 'string' ? this.#groups.get(groups) : this.#firsts, 0)
