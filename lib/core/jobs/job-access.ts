@@ -11,10 +11,12 @@ import type { Znode } from '../tree/znode.ts'
 export class JobAccess {
   readonly #context: EvaluationContext
   readonly #root: string
+  readonly #rootNode: Znode
 
-  constructor(context: EvaluationContext, root: string) {
+  constructor(context: EvaluationContext, root: string, rootNode: Znode) {
     this.#context = context
     this.#root = root
+    this.#rootNode = rootNode
   }
 
   may(permission: Permission, node: Znode): boolean {
@@ -26,20 +28,18 @@ export class JobAccess {
    * ephemeral, the session needs permission to create or replace `parent` instead.
    */
   mayCreateIn(parent: string): boolean {
-    const { tree } = this.#context
-    const node = tree.find(`${this.#root}/${parent}`)
+    const root = this.#rootNode
+    const node = this.#context.tree.childOf(root, parent)
     if (node !== undefined && node.mode !== 'ephemeral') return this.may('c', node)
-    const root = tree.findNearest(this.#root).node
     return this.may('c', root) && (node === undefined || this.may('d', root))
   }
 
   /** Whether the session may read this job, dead letter or limit, and delete it recursively. */
   mayRemove(parent: 'items' | 'failed' | 'limits', name: string, node: Znode): boolean {
     const { tree, identities } = this.#context
-    const parentPath = `${this.#root}/${parent}`
-    if (!this.may('r', node) || !this.may('d', tree.existing(parentPath))) return false
+    if (!this.may('r', node) || !this.may('d', tree.childOf(this.#rootNode, parent) as Znode)) return false
     if (node.numChildren === 0) return true
-    return finish(firstDenied({ path: `${parentPath}/${name}`, node }, identities)) === undefined
+    return finish(firstDenied({ path: `${this.#root}/${parent}/${name}`, node }, identities)) === undefined
   }
 
   /**
@@ -62,7 +62,7 @@ export class JobAccess {
   mayStartDispatcher(): boolean {
     const { tree, identities } = this.#context
     const [items, inboxes, workers] = ['items', 'inbox', 'workers'].map((name) => tree.find(`${this.#root}/${name}`))
-    const root = tree.findNearest(this.#root).node
+    const root = this.#rootNode
     const manages = (node: Znode): boolean => this.may('c', node) && this.may('d', node)
     const managesJobs = this.may('c', root) && manages(items ?? root)
     if (inboxes === undefined) return managesJobs && this.may('d', root)

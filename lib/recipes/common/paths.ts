@@ -48,7 +48,7 @@ export function encodedName(label: string, text: unknown): string {
     throw new TypeError(`${label} must be a non-empty string, not ${textOf(text)}`)
   if (!text.isWellFormed()) throw new TypeError(`${label} must be well-formed Unicode text: ${JSON.stringify(text)}`)
   // '.' and '..' are not valid node names.
-  return encodeURIComponent(text).replace(/^\.{1,2}$/, (dots) => '%2E'.repeat(dots.length))
+  return text === '.' || text === '..' ? '%2E'.repeat(text.length) : encodeURIComponent(text)
 }
 
 /**
@@ -56,7 +56,7 @@ export function encodedName(label: string, text: unknown): string {
  */
 export function decodedName(name: string): string {
   try {
-    return decodeURIComponent(name)
+    return name.includes('%') ? decodeURIComponent(name) : name
   } catch {
     return name
   }

@@ -1,7 +1,7 @@
 /** A run must not read nodes whose content it already knows. On a socket, each such read costs a round trip. */
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
-import type { Coord } from '../../../../lib/index.ts'
+import type { Coord, JobRun } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
 /** Returns a function that lists the paths matching `pattern` that the coord has read since this call. */
@@ -50,6 +50,23 @@ describe('the reads of a run', () => {
     )
     const job = await ensemble.until(mails.submit(1))
     assert.deepEqual(await ensemble.until(job.result()), [true, 3])
+  })
+
+  it('do not include the empty history of a child job, which still receives an early event', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const [orders, mails] = [coord.jobs('orders'), coord.jobs<string>('mails')]
+    const send = async (kind: string, run: JobRun): Promise<unknown> => {
+      if (kind === 'plain') return 'sent'
+      await mails.job(run.id).send('approval', 'approved')
+      return run.waitFor('approval')
+    }
+    await ensemble.until(mails.work(send))
+    await ensemble.until(orders.work((kind, run) => run.child('mail', mails, String(kind))))
+    const reads = watchReads(coord, /\/mails\/(steps|items)\//)
+    assert.equal(await ensemble.until(orders.submit('plain').then((job) => job.result())), 'sent')
+    assert.deepEqual(reads(), [])
+    assert.equal(await ensemble.until(orders.submit('waiting').then((job) => job.result())), 'approved')
   })
 
   for (const [reports, expected] of [
