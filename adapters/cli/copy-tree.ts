@@ -72,7 +72,7 @@ export interface CopyOptions extends Between {
   readonly denied?: (path: string) => void
 }
 
-interface NodeContent {
+export interface NodeContent {
   readonly data: Uint8Array | undefined
   readonly stat: Stat
   readonly acl: readonly AclEntry[]
@@ -101,6 +101,8 @@ export interface SequenceCounter {
 }
 
 export interface CopyRules {
+  /** Returns the content that the target's node should get. */
+  sourceOf(comparison: Comparison): Promise<NodeContent>
   treatmentOf(comparison: Comparison): Promise<Treatment>
   /** Whether a node that the source does not have may be deleted. If not, its descendants stay as well. */
   mayDelete(target: string): Promise<boolean>
@@ -222,8 +224,9 @@ class TreeCopy {
     const reading = Promise.all([contentOf(from, path), hasModes ? from.getMode(path) : persistent])
     const read = await (node.path === '' ? reading : reading.catch(ignoring('COORD_NO_NODE')))
     if (read === undefined) return undefined
-    const [source, kind] = read
+    const [found, kind] = read
     const there = isMissing ? undefined : await contentOf(to, target).catch(ignoring('COORD_NO_NODE'))
+    const source = (await rules?.sourceOf({ path, target, source: found, there })) ?? found
     const treatment = (await rules?.treatmentOf({ path, target, source, there })) ?? 'copy'
     return { node, path, target, source, there, kind, treatment }
   }
@@ -279,7 +282,8 @@ class TreeCopy {
   async #write({ node, target, source, there, kind, treatment }: Plan): Promise<void> {
     const { to } = this.#options
     const { data } = source
-    const aclToSet = (): readonly AclEntry[] => this.#access?.temporaryAcl(target, source.acl) ?? source.acl
+    const aclToSet = (): readonly AclEntry[] =>
+      source.storedAcl ?? this.#access?.temporaryAcl(target, source.acl) ?? source.acl
     if (there !== undefined && treatment !== 'replace') {
       if (!areSame(source.acl, there.acl)) await to.setAcl(target, aclToSet())
       const writes = writesBetween(source, there)
@@ -292,7 +296,7 @@ class TreeCopy {
     // not get the root's ACL.
     if (node.path === '' && parentOf(target) !== '/' && (await to.exists(parentOf(target))) === undefined)
       await to.create(parentOf(target), undefined, { parents: true }).catch(ignoring('COORD_NODE_EXISTS'))
-    const options = { acl: source.storedAcl ?? aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
+    const options = { acl: aclToSet(), mode: kind.mode, ttlMs: kind.ttlMs }
     const create = { type: 'create', path: target, data, ...options } as const
     // A recipe's session marks its containers, so that they stay once the application gives them a value or an ACL.
     const creator = kind.isRecipeParent === true ? to.recipeContext().session : to

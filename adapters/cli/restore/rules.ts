@@ -4,8 +4,9 @@
  */
 import { pathLengthMax } from '../../../lib/api/values/size-limits.ts'
 import { ignoring } from '../../../lib/base/errors.ts'
-import { areSame } from '../../../lib/core/tree/acl.ts'
+import { type Acl, areSame, isOpen, openAcl } from '../../../lib/core/tree/acl.ts'
 import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
+import { inheritedAcl, widenedMark, withoutMark } from '../../../lib/core/tree/inherited-acl.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
 import { fromJson } from '../../../lib/recipes/common/json.ts'
 import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
@@ -15,6 +16,7 @@ import {
   type Comparison,
   type CopyRules,
   isSameData,
+  type NodeContent,
   type SequenceCounter,
   type Treatment,
 } from '../copy-tree.ts'
@@ -41,10 +43,26 @@ interface RuleListener {
 export class RestoreRules implements CopyRules {
   readonly #options: RuleOptions
   readonly #listener: RuleListener
+  /** The ACLs of the parents that are open in the backup, but inherit at the target, by their paths in the backup. */
+  readonly #protected = new Map<string, Acl>()
 
   constructor(options: RuleOptions, listener: RuleListener = {}) {
     this.#options = options
     this.#listener = listener
+  }
+
+  /**
+   * A backup from before `inherit-acl` must not undo that command. A node that was created open therefore inherits if
+   * it does at the target or, if it is missing there, if its parent does for that reason.
+   */
+  async sourceOf({ path, target, source, there }: Comparison): Promise<NodeContent> {
+    if (source.storedAcl !== undefined || source.stat.aversion > 0 || (there && isOpen(there.acl))) return source
+    const found = there && (await this.#options.to.getAclWithOrigin(target).catch(ignoring('COORD_NO_NODE')))
+    if (found?.inheritedLevels === 0) return source
+    const acl = found ? [widenedMark, ...found.acl] : inheritedAcl(this.#protected.get(parentOf(path)), nameOf(path))
+    if (acl === undefined) return source
+    if (source.stat.numChildren > 0) this.#protected.set(path, acl)
+    return { ...source, acl: withoutMark(acl) ?? openAcl, storedAcl: acl }
   }
 
   async treatmentOf(comparison: Comparison): Promise<Treatment> {

@@ -122,4 +122,55 @@ describe('inherited ACLs in the CLI', () => {
       aclOf('owner'),
     ])
   })
+
+  it('import makes nodes follow again that a running service has recreated open', async () => {
+    const payroll = coord.namespace('/p')
+    const use = () => Promise.all([payroll.keyValue('a').set('b', 1), payroll.queue('/queue').put(1)])
+    await coord.create('/p', undefined, { acl: aclOf('owner', 'old') })
+    await use()
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.delete('/p', { recursive: true })
+    await coord.create('/p')
+    await use()
+    assert.equal((await cli(`import ${folder.at('backup')} /p --verify`)).code, 0)
+    const paths = ['/p/key-value/a', '/p/key-value/a/b', '/p/queue', '/p/queue/items/i-0000000000']
+    assert.deepEqual(await aclsAt(...paths), Array(4).fill(aclOf('owner', 'old')))
+    await coord.setAcl('/p', aclOf('owner'))
+    assert.deepEqual(await aclsAt(...paths), Array(4).fill(aclOf('owner')))
+  })
+
+  it('import of a backup from before inherit-acl opens no node that the command has protected', async () => {
+    const keys = coord.namespace('/p').keyValue('a')
+    await coord.create('/p')
+    for (const key of ['changed', 'deleted']) await keys.set(key, 1)
+    await coord.create('/p/chosen', 1)
+    await coord.create('/p/plain', 1)
+    await coord.setAcl('/p', aclOf('owner'))
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.setAcl('/p/chosen', OPEN_ACL)
+    await coord.delete('/p/plain')
+    await cli('inherit-acl /p')
+    await keys.set('changed', 2)
+    await keys.delete('deleted')
+    const { code, text } = await cli(`import ${folder.at('backup')} /p --verify`)
+    assert.equal(code, 0, text)
+    assert.deepEqual([await keys.get('changed'), await keys.get('deleted')], [1, 1])
+    const rotated = aclOf('owner', 'new')
+    await coord.setAcl('/p', rotated)
+    const paths = ['/p/key-value/a', '/p/key-value/a/changed', '/p/key-value/a/deleted']
+    assert.deepEqual(await aclsAt(...paths), Array(3).fill(rotated))
+    assert.deepEqual(await aclsAt('/p/chosen', '/p/plain'), [OPEN_ACL, OPEN_ACL])
+  })
+
+  it('revert makes a deleted node follow again, unless it had its own ACL or its parent has another by now', async () => {
+    await coord.create('/p', undefined, { acl: aclOf('owner') })
+    const [key, late, own] = ['/p/key-value/a/key', '/p/key-value/a/late', '/p/own']
+    for (const name of ['key', 'late', 'other']) await coord.namespace('/p').keyValue('a').set(name, 1)
+    await coord.create(own, 1, { acl: aclOf('owner') })
+    for (const path of [key, late, own]) await cli(`rm ${path}`)
+    for (const path of [key, own]) await cli(`revert ${path}`)
+    await coord.setAcl('/p', OPEN_ACL)
+    await cli(`revert ${late}`)
+    assert.deepEqual(await aclsAt(key, late, own), [OPEN_ACL, aclOf('owner'), aclOf('owner')])
+  })
 })
