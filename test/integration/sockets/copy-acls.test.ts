@@ -36,6 +36,13 @@ for (const direction of ['import', 'export'])
       for (const path of paths) assert.deepEqual((await target.getAcl(path)).acl, READ_ACL)
     })
 
+    if (direction === 'export')
+      it('says that ZooKeeper will not keep the ids of jobs', async () => {
+        assert.doesNotMatch((await copy('--dry-run')).error, /idKeptMs/)
+        await source.namespace('/app').jobs('mails').submit('a', { id: 'a', idKeptMs: 60_000 })
+        assert.match((await copy('--dry-run')).error, /\/app\/jobs\/mails\/taken\/@\w+ has ids that idKeptMs reserves/)
+      })
+
     const changes = {
       'a new child': () => source.create('/app/releases/v2', ''),
       'new data': () => source.setData('/app/releases', 'changed'),
