@@ -386,7 +386,9 @@ export class GatewayConnection {
     }
     this.#phase = 'opening'
     const { sessionTimeoutMinMs, sessionTimeoutMaxMs } = limits
-    const timeoutMs = Math.max(sessionTimeoutMinMs, Math.min(sessionTimeoutMaxMs, request.timeoutMs))
+    const allowedMs = Math.max(sessionTimeoutMinMs, Math.min(sessionTimeoutMaxMs, request.timeoutMs))
+    // The client adopts the timeout of the response, so its locks cannot outlast the wait after a restart in memory.
+    const timeoutMs = Math.min(allowedMs, hosting.clientTimeoutMaxMs ?? allowedMs)
     const attach =
       request.sessionId === 0n
         ? undefined

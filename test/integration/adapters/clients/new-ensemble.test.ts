@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { connect } from '../../../../adapters/clients/client.ts'
 import { serveClients } from '../../../../adapters/clients/index.ts'
-import { serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
+import { connectZooKeeper, serveZooKeeper } from '../../../../adapters/zookeeper/index.ts'
 import type { Coord, JoinOptions } from '../../../../lib/index.ts'
 import { freePorts } from '../../../support/free-ports.ts'
 import { addressAt, rejectsWith, test, type World } from '../../sockets/fixture.ts'
@@ -89,6 +89,17 @@ describe('a new ensemble with a server for other machines', () => {
       if (storage === 'memory')
         await rejectsWith('COORD_BAD_ARGUMENTS', connecting, /sessionTimeoutMs \(60000\).*\(3000\).*storage/)
       else await (await connecting).close()
+    }
+  })
+
+  test("lowers a ZooKeeper client's timeout to its own, unless it has a store", async (world) => {
+    for (const storage of ['memory', world.folder()]) {
+      const [port] = (await freePorts(1)) as [number]
+      await serveZooKeeper(await world.join({ sessionTimeoutMs, storage }), { port, allowAnyone: true })
+      await using client = await connectZooKeeper(`127.0.0.1:${port}`, { sessionTimeoutMs: 30_000 })
+      await client.lock('/x')
+      const { leaseRemainingMs } = client.session
+      assert.equal(leaseRemainingMs > sessionTimeoutMs, storage !== 'memory', `held for ${leaseRemainingMs} ms`)
     }
   })
 
