@@ -6,6 +6,7 @@
 import { isObject } from '../../api/options/checks.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { withJson } from '../../api/results.ts'
+import { valueOfText } from '../../base/bytes.ts'
 import { fromJson, toJson } from './json.ts'
 
 /** Identifies the process that owns a node. */
@@ -36,9 +37,11 @@ export function processOf(context: Pick<RecipeContext, 'memberName' | 'pid'>): P
 /** Builds node data that identifies this process as the owner, plus the fields in `more`. */
 export function ownedBy(
   context: Pick<RecipeContext, 'memberName' | 'pid'>,
-  more: Readonly<Record<string, unknown>> = {},
+  more?: Readonly<Record<string, unknown>>,
 ): Uint8Array {
-  return toJson({ ...more, ...processOf(context) })
+  const process = processOf(context)
+  // Only the application's values need the checks of `toJson`.
+  return more === undefined ? valueOfText(JSON.stringify(process)) : toJson({ ...more, ...process })
 }
 
 export function ownerIn(data: Uint8Array | undefined): ProcessRecord {

@@ -33,11 +33,15 @@ export interface WaiterNode {
   readonly earlyWatch?: EarlyWatch | undefined
 }
 
+interface NumberedNode extends WaiterNode {
+  readonly sequence: number
+}
+
 /**
  * Creates a node whose sequence number is higher than those of all earlier nodes. ZooKeeper's counter stops at 2³¹ − 1,
  * or turns negative. An embedded-coord ensemble counts on, so its second attempt succeeds.
  */
-export async function createWaiter(...args: Parameters<typeof createSequential>): Promise<WaiterNode> {
+export async function createWaiter(...args: Parameters<typeof createSequential>): Promise<NumberedNode> {
   const [, , queuePath, , signal] = args
   for (let attempt = 1; attempt <= 2; attempt += 1) {
     const waiter = await createSequential(...args)
@@ -66,7 +70,7 @@ export async function createSequential(
   data: Uint8Array | undefined,
   signal: AbortSignal | undefined,
   { suffix = plain.suffix, tag = '', expected }: SequentialOptions = {},
-): Promise<WaiterNode & { readonly sequence: number }> {
+): Promise<NumberedNode> {
   throwIfAborted(signal)
   if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
   const id = tag + context.uniqueName().slice(tag.length)
@@ -78,7 +82,7 @@ export async function createSequential(
     const early = probable === undefined ? undefined : watchEarly(session, probable)
     const { path, stat } = await created
     const sequence = Number(nameOf(path).slice(id.length + suffix.length))
-    const earlyWatch = path === probable ? early : undefined
+    const earlyWatch = path === probable ? early : early && watchEarly(session, path)
     return { session, path, sequence, token: stat.czxid, earlyWatch, leave: () => deleteOwn(context, session, path) }
   } catch (error) {
     // Delete the waiter node in case it was created despite the error, or the request is still in flight. An orphaned
