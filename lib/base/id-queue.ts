@@ -7,13 +7,14 @@
  */
 import { assert } from './errors.ts'
 
+/** Every call passes several queues. V8 writes `#private` fields slowly until it has fully optimized a function. */
 export class IdQueue<T> {
-  #slots: (T | undefined)[] = []
+  private slots: (T | undefined)[] = []
   /** The id of the item in slot 0. */
-  #base = 1
+  private base = 1
   /** The index of the first occupied slot. */
-  #head = 0
-  #size = 0
+  private head = 0
+  private count = 0
   readonly #emptyMax: number
 
   /** `emptyMax` is the number of leading empty slots at which the array is compacted. */
@@ -22,65 +23,66 @@ export class IdQueue<T> {
   }
 
   get isEmpty(): boolean {
-    return this.#head === this.#slots.length
+    return this.head === this.slots.length
   }
 
   /** The number of items. */
   get size(): number {
-    return this.#size
+    return this.count
   }
 
   /** The number of slots from the first item on, including holes left by out-of-order removals. */
   get length(): number {
-    return this.#slots.length - this.#head
+    return this.slots.length - this.head
   }
 
   /** Adds an item under the id `number`, which must exceed all earlier ids. Skipped ids leave empty slots. */
   add(number: number, item: T): void {
     if (this.isEmpty) {
-      this.#slots.length = 0
-      this.#head = 0
-      this.#base = number
+      // Setting the length would call into C++, and free the array's memory too.
+      this.slots = []
+      this.head = 0
+      this.base = number
     }
-    assert(number >= this.#base + this.#slots.length, 'ids must be added in increasing order')
-    while (this.#base + this.#slots.length < number) this.#slots.push(undefined)
-    this.#slots.push(item)
-    this.#size += 1
+    assert(number >= this.base + this.slots.length, 'ids must be added in increasing order')
+    while (this.base + this.slots.length < number) this.slots.push(undefined)
+    this.slots.push(item)
+    this.count += 1
   }
 
   /** Appends an item under the next id. */
   push(item: T): void {
-    this.add(this.#base + this.#slots.length, item)
+    this.add(this.base + this.slots.length, item)
   }
 
   get(number: number): T | undefined {
-    return this.#slots[number - this.#base]
+    return this.slots[number - this.base]
   }
 
   /** Removes and returns the item with the given id. */
   take(number: number): T | undefined {
     const item = this.get(number)
     if (item === undefined) return undefined
-    this.#slots[number - this.#base] = undefined
-    this.#size -= 1
-    while (this.#head < this.#slots.length && this.#slots[this.#head] === undefined) this.#head += 1
-    if (this.#head >= this.#emptyMax && this.#head * 2 >= this.#slots.length) this.#compact()
+    this.slots[number - this.base] = undefined
+    this.count -= 1
+    while (this.head < this.slots.length && this.slots[this.head] === undefined) this.head += 1
+    if (this.head >= this.#emptyMax && this.head * 2 >= this.slots.length) this.#compact()
     return item
   }
 
   get first(): T | undefined {
-    return this.#slots[this.#head]
+    return this.slots[this.head]
   }
 
   /** Removes and returns the first item. */
   shift(): T | undefined {
-    return this.take(this.#base + this.#head)
+    return this.take(this.base + this.head)
   }
 
   /** Returns the first item that matches the predicate. An indexed loop is several times faster than the iterator. */
   find(isWanted: (item: T) => boolean): T | undefined {
-    for (let index = this.#head; index < this.#slots.length; index += 1) {
-      const item = this.#slots[index]
+    for (let index = this.head; index < this.slots.length; index += 1) {
+      const item = this.slots[index]
       if (item !== undefined && isWanted(item)) return item
     }
     return undefined
@@ -93,22 +95,22 @@ export class IdQueue<T> {
 
   /** Iterates in id order, including items added during iteration. Do not remove items while iterating. */
   *[Symbol.iterator](): Generator<T, void, undefined> {
-    for (let index = this.#head; index < this.#slots.length; index += 1) {
-      const item = this.#slots[index]
+    for (let index = this.head; index < this.slots.length; index += 1) {
+      const item = this.slots[index]
       if (item !== undefined) yield item
     }
   }
 
   *fromNewest(): Generator<T, void, undefined> {
-    for (let index = this.#slots.length - 1; index >= this.#head; index -= 1) {
-      const item = this.#slots[index]
+    for (let index = this.slots.length - 1; index >= this.head; index -= 1) {
+      const item = this.slots[index]
       if (item !== undefined) yield item
     }
   }
 
   #compact(): void {
-    this.#slots = this.#slots.slice(this.#head)
-    this.#base += this.#head
-    this.#head = 0
+    this.slots = this.slots.slice(this.head)
+    this.base += this.head
+    this.head = 0
   }
 }
