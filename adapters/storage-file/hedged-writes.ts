@@ -8,10 +8,9 @@
  */
 
 import { allSettled } from '../../lib/base/all-settled.ts'
-import { atMost } from '../../lib/system/bounded-waits.ts'
+import { setTimeout } from '../../lib/system/ambient.ts'
 import { type Route, viaPool, viaThread } from '../../lib/system/disk.ts'
 import { hasDiskThreads } from '../../lib/system/disk-threads.ts'
-import { systemTimers } from '../../lib/system/system-timers.ts'
 import { isPoolBusy, probePool } from '../../lib/system/thread-pool.ts'
 
 /** A write that takes this long may be queued in the thread pool. */
@@ -25,14 +24,18 @@ export class HedgedWrites {
    * bytes that the successful attempt had written.
    */
   #failure: Error | undefined
+  /** The writes share one timer, because a timer per write is costly. The pending write keeps the process alive. */
+  #timer: NodeJS.Timeout | undefined
+  #resolveSlow: ((isSlow: boolean) => void) | undefined
 
+  /** Must not be called while an earlier call is pending. */
   async write(file: object, attempt: (route: Route) => Promise<void>): Promise<void> {
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure
     if (isPoolBusy()) return attempt(viaThread)
     const inPool = attempt(viaPool)
-    while ((await atMost(systemTimers, slowWriteMs, inPool, () => 'slow')) === 'slow')
+    while (await this.#isSlow(inPool))
       if (
         hasDiskThreads() &&
         (await probePool(
@@ -46,6 +49,15 @@ export class HedgedWrites {
   /** The hedged writes to `file` that have an unfinished attempt. The promises never reject. */
   pendingFor(file: object): readonly Promise<unknown>[] {
     return [...this.#pending].flatMap(([both, written]) => (written === file ? [both] : []))
+  }
+
+  /** Resolves with false when the write has succeeded, or with true after `slowWriteMs`. */
+  #isSlow(write: Promise<void>): Promise<boolean> {
+    this.#timer = this.#timer?.refresh() ?? setTimeout(() => this.#resolveSlow?.(true), slowWriteMs).unref()
+    return new Promise((resolve, reject) => {
+      this.#resolveSlow = resolve
+      write.then(() => resolve(false), reject)
+    })
   }
 
   #hedge(file: object, inPool: Promise<void>, onThread: Promise<void>): Promise<void> {

@@ -1,5 +1,6 @@
 /** Tests file operations while the application saturates libuv's thread pool. An operation that waits for it hangs. */
 import assert from 'node:assert/strict'
+import { createHook } from 'node:async_hooks'
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -165,6 +166,21 @@ describe('with a busy libuv thread pool', () => {
       await blocked[Symbol.asyncDispose]()
       await closing
       assert.equal(fs.readFileSync(folder.at('log'), 'latin1'), 'one\0\0\0\0\0two')
+    })
+
+    it('shares its timer with earlier writes, and is hedged although that timer has fired', async () => {
+      const [writes, file] = [new HedgedWrites(), {}]
+      await until('the pool counts as free', () => !isPoolBusy())
+      let timers = 0
+      const hook = createHook({ init: (_id, type) => (timers += Number(type === 'Timeout')) }).enable()
+      for (let count = 0; count < 10; count += 1) await writes.write(file, async () => {})
+      hook.disable()
+      assert.equal(timers, 1)
+      await sleep(50)
+      await using _ = block()
+      const routes: disk.Route[] = []
+      await writes.write(file, (route) => (routes.push(route) === 1 ? new Promise(() => {}) : Promise.resolve()))
+      assert.deepEqual(routes, [disk.viaPool, disk.viaThread])
     })
 
     it('fails if the late attempt of the previous write has failed', async () => {
