@@ -3,10 +3,11 @@ import type { Socket } from 'node:net'
 import { setUint32 } from '../../base/bytes.ts'
 import type { Connection, ConnectionHandlers } from '../../ports/transport.ts'
 import { nextTick } from '../../system/ambient.ts'
-import { corkForTurn } from '../../system/cork.ts'
 import { FrameReader } from './frame-reader.ts'
 
 const headBytes = 4
+/** Up to this size, copying a frame behind its prefix is cheaper than a vectored write. */
+const copiedBytesMax = 2048
 
 export interface StreamLimits {
   /**
@@ -56,11 +57,18 @@ export class StreamConnection implements Connection {
 
   send(frame: Uint8Array, written?: () => void): void {
     if (this.#reason !== undefined || !this.#socket.writable) return
-    const head = Buffer.allocUnsafe(headBytes)
+    const isCopied = frame.length <= copiedBytesMax && this.bufferedBytes === 0
+    const head = Buffer.allocUnsafe(headBytes + (isCopied ? frame.length : 0))
     setUint32(head, 0, frame.length)
-    corkForTurn(this.#socket)
-    this.#socket.write(head)
-    this.#socket.write(frame, written)
+    if (isCopied) {
+      head.set(frame, headBytes)
+      this.#socket.write(head, written)
+    } else {
+      this.#socket.cork()
+      this.#socket.write(head)
+      this.#socket.write(frame, written)
+      this.#socket.uncork()
+    }
     if (this.bufferedBytes > this.#limits.bufferedBytesMax)
       this.#drop('the peer is not reading: the write buffer is full')
   }
