@@ -7,6 +7,13 @@ describe('the node names of keys', () => {
       assert.equal(keyOfName(nameOfKey(key)), key)
   })
 
+  it('decode to every ASCII character', () => {
+    for (let code = 0; code < 0x80; code += 1) {
+      const key = `a${String.fromCharCode(code, code)}/b`
+      assert.equal(keyOfName(nameOfKey(key)), key)
+    }
+  })
+
   it('are the only names that decode to a key', () => {
     const codes = Array.from({ length: 256 }, (_, byte) => `%${byte.toString(16).padStart(2, '0')}`)
     const parts = [...codes, ...codes.map((code) => code.toUpperCase()), 'ü', '%', '%2', '%u0041', '%ED%A0%80']
