@@ -119,8 +119,10 @@ const workersNodeNames = Object.values(pathsOf('/')).map(nameOf)
 const tellingNames = [historyName, rollOutName, 'record', 'inbox', 'delayed', 'taken', 'items', 'zookeeper']
 
 /** Whether a node may be a recipe, or has more children than the search inspects at a time. */
-const needsListing = (path: string, { parents, hasChild }: Branch): boolean =>
-  parents.length > childrenMax || tellingNames.some(hasChild) || ['jobs', 'services'].includes(nameOf(parentOf(path)))
+function needsListing(branch: Branch, parentsBelow: number, parentName: string): boolean {
+  if (parentsBelow > childrenMax || parentName === 'jobs' || parentName === 'services') return true
+  return tellingNames.some((name) => branch.child(name) !== undefined)
+}
 
 async function kindOf(
   session: RecipeSession,

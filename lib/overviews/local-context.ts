@@ -9,7 +9,7 @@ import type { ChildrenOptions, ReadRequest } from '../api/znodes.ts'
 import { CoordError } from '../base/errors.ts'
 import type { IndexRead } from '../core/jobs/index-reads.ts'
 import type { OperatedNode, Operating } from '../ports/operating.ts'
-import { below } from '../recipes/common/paths.ts'
+import { below, nameOf, parentOf } from '../recipes/common/paths.ts'
 
 type Reads = Pick<
   RecipeSession,
@@ -87,12 +87,16 @@ function readsOf(operating: Operating): Reads {
   }
   const findBranches: Reads['findBranches'] = async (root, isSought) => {
     const found: string[] = []
+    const top = operating.branch(root)
     // The list grows during the loop.
-    const paths = [root]
-    await inSlices(operating.clock, paths, (path) => {
-      const branch = operating.branch(path)
-      if (branch !== undefined && isSought(path, branch)) found.push(path)
-      else for (const name of branch?.parents ?? []) paths.push(below(path, name))
+    const open =
+      top === undefined ? [] : [{ path: root, name: nameOf(root), parentName: nameOf(parentOf(root)), branch: top }]
+    await inSlices(operating.clock, open, ({ path, name, parentName, branch }) => {
+      const parents = branch.parentsBelow()
+      if (isSought(branch, parents.length, parentName)) found.push(path)
+      else
+        for (const child of parents)
+          open.push({ path: below(path, child[0]), name: child[0], parentName: name, branch: child[1] })
     })
     return found
   }
