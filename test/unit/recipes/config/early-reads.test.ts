@@ -1,0 +1,53 @@
+/** A repeated publish makes its reads together, and notices whatever others have done since its last one. */
+import assert from 'node:assert/strict'
+import { Revisions, revisionsKept } from '../../../../lib/recipes/config/revisions.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
+
+const oneWayMs = 5
+
+async function start() {
+  const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs } })
+  const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
+  const [own, other] = [new Revisions(client.recipeContext(), '/c'), new Revisions(client.recipeContext(), '/c')]
+  const publish = (by: Revisions, key: string, value: string) =>
+    fleet.until(by.publish(new Map([[key, Buffer.from(value)]])))
+  for (let count = 0; count <= revisionsKept; count += 1) await publish(own, 'key', `${count}`)
+  return { fleet, client, own, other, publish, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
+}
+
+describe('a repeated publish', () => {
+  it('waits for one round of reads and one write', async () => {
+    await using stage = await start()
+    const since = stage.fleet.now
+    await stage.publish(stage.own, 'key', 'new')
+    assert.equal(Math.round((stage.fleet.now - since) / (2 * oneWayMs)), 2)
+  })
+
+  it("keeps the history's length and values after another publisher's revisions", async () => {
+    await using stage = await start()
+    const { fleet, client, own, other, publish } = stage
+    for (const value of ['a', 'b']) await publish(other, 'key', value)
+    const number = await publish(own, 'key', 'c')
+    const numbers = (await fleet.until(own.list())).map((revision) => revision.number)
+    assert.deepEqual([numbers.length, numbers[0]], [revisionsKept, number - revisionsKept + 1])
+    await fleet.until(own.rollback(number - 1))
+    assert.equal((await fleet.until(client.getData('/c/key'))).data, 'b')
+  })
+
+  it('cancels a rollout only if it includes the key', async () => {
+    await using stage = await start()
+    const { fleet, client, own, other, publish } = stage
+    await fleet.until(other.rollOut(new Map([['key', Buffer.from('candidate')]]), { percent: 50 }))
+    await publish(own, 'unrelated', 'new')
+    assert.ok(await fleet.until(client.exists('/c/.rollout')))
+    await publish(own, 'key', 'new')
+    assert.equal(await fleet.until(client.exists('/c/.rollout')), undefined)
+  })
+
+  it('starts again after the configuration was deleted', async () => {
+    await using stage = await start()
+    await stage.fleet.until(stage.client.delete('/c', { recursive: true }))
+    assert.equal(await stage.publish(stage.own, '', 'new'), 1)
+    assert.equal((await stage.fleet.until(stage.client.getData('/c'))).data, 'new')
+  })
+})
