@@ -15,13 +15,27 @@ export function encode<T>(schema: Schema<T>, value: T): Uint8Array {
 
 /** Calls `write` with the shared writer and returns a copy of the bytes, which may contain several items. */
 export function written(write: (writer: Writer) => void): Uint8Array {
-  assert(writer.isEmpty, 'encode is not reentrant: another value is being written')
+  requireIdle()
   try {
     write(writer)
     return writer.take()
   } finally {
     writer.clear()
   }
+}
+
+/** Encodes an array whose length is not known in advance. `write` writes the items, and returns their number. */
+export function writtenArray(write: (writer: Writer) => number): Uint8Array {
+  requireIdle()
+  try {
+    return writer.takeArray(write(writer))
+  } finally {
+    writer.clear()
+  }
+}
+
+function requireIdle(): void {
+  assert(writer.isEmpty, 'encode is not reentrant: another value is being written')
 }
 
 /** Decodes a value. Throws `COORD_PROTOCOL` unless `bytes` contains exactly one value of the schema. */

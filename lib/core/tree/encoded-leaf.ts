@@ -43,3 +43,11 @@ export function startOfPlainName({ source, pathStart, pathEnd }: EncodedLeaf, pr
   }
   return start
 }
+
+/** The bytes of a leaf in its slot: the packed fields, followed by the name in Latin-1. */
+export interface StoredLeaf {
+  readonly source: Uint8Array
+  readonly packedStart: number
+  readonly nameStart: number
+  readonly nameEnd: number
+}

@@ -7,7 +7,7 @@
  */
 import { Scratch } from '../../base/bytes.ts'
 import type { Acl } from './acl.ts'
-import { type EncodedLeaf, plainNameMax } from './encoded-leaf.ts'
+import { type EncodedLeaf, plainNameMax, type StoredLeaf } from './encoded-leaf.ts'
 import { hashOfNameAt } from './name-hash.ts'
 import { dataLengthOf } from './packed-node.ts'
 
@@ -118,6 +118,16 @@ export class LeafStore {
     const at = startOf(address, size)
     const start = at + slotHead.bytes
     return bytes.text(start, start + bytes.view.getUint16(at + slotHead.length))
+  }
+
+  /** Returns the location of a leaf's bytes, which is valid until the store changes. */
+  storedAt(address: Address): StoredLeaf {
+    const { bytes, size } = this.#blockAt(address)
+    const { view } = bytes
+    const at = startOf(address, size)
+    const nameStart = startOfName(view, at)
+    const nameEnd = nameStart + view.getUint8(at + slotHead.nameLength)
+    return { source: bytes.buffer, packedStart: at + slotHead.bytes, nameStart, nameEnd }
   }
 
   aclAt(address: Address): Acl {

@@ -15,7 +15,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { setImmediate } from '../../system/ambient.ts'
 import { sleep } from '../../system/sleep.ts'
 import { decodeBatch, encodeBatch } from '../../wire/log.ts'
-import { encodeRecords, readRecords } from '../../wire/stored.ts'
+import { encodeSlice, readRecords } from '../../wire/stored.ts'
 import { LogReplay } from './log-replay.ts'
 import { chunkBytesAim, freezeRetryMs, type SnapshotSource } from './snapshot-file.ts'
 
@@ -74,7 +74,7 @@ async function replayed(
     const configurations = new ConfigurationHistory(zab.configurations.at(frozen.zxid))
     const tree = new TreeRestoration()
     while (!frozen.isDone) {
-      readRecords(encodeRecords(frozen.take(chunkBytesAim)), tree)
+      readRecords(encodeSlice(frozen, chunkBytesAim), tree)
       await nextTurn(state)
     }
     const copy = new ReplicatedState(tree.finish())

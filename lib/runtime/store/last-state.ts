@@ -11,7 +11,7 @@ import { ConfigurationHistory } from '../../core/zab/configuration-history.ts'
 import { foundedConfigurations } from '../../core/zab/membership-state.ts'
 import type { StoredState } from '../../ports/storage.ts'
 import { decodeBatch } from '../../wire/log.ts'
-import { decodeMembershipState, decodeSnapshotHead, encodeRecords, readRecords } from '../../wire/stored.ts'
+import { decodeMembershipState, decodeSnapshotHead, encodeSlice, readRecords } from '../../wire/stored.ts'
 import { clusterOf } from '../member-identity.ts'
 import { LogReplay, requireKnownLevel } from './log-replay.ts'
 import { chunkBytesAim } from './snapshot-file.ts'
@@ -69,7 +69,7 @@ function attempt(stored: StoredState, stop: Zxid | undefined): ReplicatedState |
   }
   try {
     const [frozen, copy] = [state.freeze(), new TreeRestoration()]
-    while (!frozen.isDone) readRecords(encodeRecords(frozen.take(chunkBytesAim)), copy)
+    while (!frozen.isDone) readRecords(encodeSlice(frozen, chunkBytesAim), copy)
     copy.finish()
     return state
   } catch (cause) {
