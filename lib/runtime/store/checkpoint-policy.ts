@@ -8,6 +8,9 @@
  * entries that arrived during the last checkpoint. The thresholds are lower while the write rate is low, because most
  * restarts happen in such periods.
  *
+ * A log of few entries with many changes each is slow to replay too. While a member starts, each change therefore counts
+ * as an entry. Later changes do not, because that would make batched writes pay for more checkpoints.
+ *
  * As in ZooKeeper, each member lowers the thresholds by a different jitter for each checkpoint, so that the members do
  * not all checkpoint at the same time.
  */
@@ -46,6 +49,8 @@ export class CheckpointPolicy {
   /** The number of entries applied since the last checkpoint started. */
   #entries = 0
   #bytes: number
+  /** The log that the start has applied. Undefined until the member serves, and empty once a checkpoint has begun. */
+  #startLog: LogSize | undefined
   #isDemanded = false
   #isPaused = false
 
@@ -59,6 +64,15 @@ export class CheckpointPolicy {
 
   noteApplied(): void {
     this.#entries += 1
+  }
+
+  /** Called with the number of an entry's tree changes, which is at least 1. */
+  noteChanged(count: number): void {
+    if (this.#startLog === undefined) this.#entries += count - 1
+  }
+
+  noteServing(): void {
+    this.#startLog ??= this.#log
   }
 
   noteAppended(bytes: number): void {
@@ -84,7 +98,16 @@ export class CheckpointPolicy {
   isDue(records: number, bytes: number, isQuiet: boolean = false): boolean {
     if (this.#isDemanded || this.#isPaused) return this.#isDemanded
     const share = isQuiet ? this.#share * this.#limits.checkpointQuietShare : this.#share
-    return this.isLong({ entries: this.#entries, bytes: this.#bytes }, records, bytes, share)
+    return this.isLong(this.#log, records, bytes, share)
+  }
+
+  /** Whether the log that the start has applied makes a checkpoint due by itself. See `isDue`. */
+  wasDueAtStart(records: number, bytes: number): boolean {
+    return this.isLong(this.#startLog ?? this.#log, records, bytes)
+  }
+
+  get #log(): LogSize {
+    return { entries: this.#entries, bytes: this.#bytes }
   }
 
   /** Whether a log of this size makes a checkpoint due. See `isDue`. */
@@ -99,6 +122,7 @@ export class CheckpointPolicy {
   begin(): void {
     this.#entries = 0
     this.#bytes = 0
+    this.#startLog = { entries: 0, bytes: 0 }
     this.#isDemanded = false
     this.#begun += 1
     this.#share = this.#nextShare()

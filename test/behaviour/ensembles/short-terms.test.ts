@@ -80,3 +80,34 @@ describe('a checkpoint that short runs leave unfinished', () => {
     assert.equal(finished, 1)
   })
 })
+
+describe('a log of few entries with many changes', () => {
+  it('gets no checkpoint while it is written, but from the next process that closes', async () => {
+    await using deployment = new Deployment({ limits: { checkpointEntries: 40 } })
+    let finished = 0
+    const count = (event: unknown): void => {
+      if ((event as { type: string }).type === 'checkpointed') finished++
+    }
+    subscribe('embedded-coord:storage', count)
+    try {
+      const counts: number[] = []
+      for (const run of [0, 1, 2]) {
+        await deployment.until(deployment.launch('a', 'a'))
+        const [coord, machine] = [deployment.coord('a'), deployment.machine('a')]
+        const creates = Array.from(
+          { length: 100 },
+          (_, index) => ({ type: 'create', path: `/${index}`, data: 'x'.repeat(5000) }) as const,
+        )
+        if (run === 0) await deployment.until(coord.multi(creates))
+        assert.equal((await deployment.until(coord.getChildren('/'))).children.length, 101)
+        machine.disk.syncMs = () => 10
+        await deployment.until(coord.close())
+        deployment.world.crash(machine)
+        counts.push(finished)
+      }
+      assert.deepEqual(counts, [0, 1, 1])
+    } finally {
+      unsubscribe('embedded-coord:storage', count)
+    }
+  })
+})
