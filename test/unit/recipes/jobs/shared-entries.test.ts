@@ -158,6 +158,19 @@ describe('jobs that become due shortly after each other', () => {
       [],
     )
   })
+
+  it('take no entries while all workers are busy, and start once one is free', async () => {
+    await using ensemble = await start()
+    const [coord] = ensemble.coords
+    const mails = coord.jobs<number>('mails')
+    await ensemble.until(mails.work((ms) => ensemble.sleep(ms)))
+    await ensemble.until(mails.submit(5000))
+    await ensemble.until(Promise.all(range(20).map((at) => mails.submit(0, { delayMs: 100 * at }))))
+    await ensemble.until(mails.submit(0, { delayMs: 8000 }))
+    assert.equal(await ensemble.until(countEntries(coord, () => ensemble.sleep(3000))), 0)
+    await ensemble.advance(6000)
+    assert.deepEqual(await ensemble.until(mails.counts()), { waiting: 0, running: 0, failed: 0 })
+  })
 })
 
 describe('a burst of submissions', () => {
