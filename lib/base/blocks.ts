@@ -24,9 +24,11 @@ export interface BlockLengths {
 }
 
 /** The maximum number of empty blocks kept for reuse, to absorb bursts of allocations and releases. */
-const sparesMax = 4
+const sparesMax = 16
 /** A larger block is never kept for reuse, so that an idle process retains little memory. */
 const reusedBytesMax = 0x14_0000
+/** The maximum total size of the blocks that are kept for reuse. */
+const spareBytesMax = 4 * reusedBytesMax
 
 export class Blocks<T extends Uint8Array = Uint8Array> {
   readonly #lengths: BlockLengths
@@ -59,7 +61,10 @@ export class Blocks<T extends Uint8Array = Uint8Array> {
     block.used = 0
     const isUseful = block.bytes.length >= this.#length / 2 && block.bytes.length <= reusedBytesMax
     if (block === this.#last) this.#last = undefined
-    if (isUseful && this.#spares.push(block) > sparesMax) this.#spares.shift()
+    if (!isUseful) return
+    const spares = this.#spares
+    spares.push(block)
+    while (spares.length > sparesMax || lengthOf(spares) > spareBytesMax) spares.shift()
   }
 
   #withRoom(length: number): Block<T> {
@@ -81,6 +86,8 @@ export class Blocks<T extends Uint8Array = Uint8Array> {
     return { bytes, used: 0, held: 0 }
   }
 }
+
+const lengthOf = (blocks: readonly Block[]): number => blocks.reduce((sum, { bytes }) => sum + bytes.length, 0)
 
 /** Adds up to an eighth to the length of an oversized block, so that it also fits later items of a similar size. */
 function roundedUp(length: number): number {

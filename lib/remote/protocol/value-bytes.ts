@@ -273,8 +273,6 @@ export class ValueReader {
   protected readonly view: DataView
   /** The offset of the next unread byte. */
   protected at = 0
-  /** A large byte string is a view of the message, if that keeps at most this many times its size in memory. */
-  protected readonly retainedFactorMax: number = 16
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
@@ -396,11 +394,16 @@ export class ValueReader {
     const at = this.take(length)
     if (length > shortText) {
       const part = new Uint8Array(this.view.buffer, this.view.byteOffset + at, length)
-      return length > smallBytesMax && part.buffer.byteLength <= length * this.retainedFactorMax ? part : copyOf(part)
+      return length > smallBytesMax && this.keepsView(part) ? part : copyOf(part)
     }
     const copy = new Uint8Array(length)
     for (let index = 0; index < length; index += 1) copy[index] = this.bytes[at + index] as number
     return copy
+  }
+
+  /** Whether a large byte string is returned as a view, which keeps the whole message in memory. */
+  protected keepsView({ buffer, length }: Uint8Array): boolean {
+    return buffer.byteLength <= 16 * length
   }
 
   #text(length: number): string {

@@ -6,6 +6,7 @@
  * A buffer releases a change as soon as every cursor has passed it. When a limit is reached, the oldest changes are
  * evicted, which invalidates the cursors that still needed them. An invalid cursor retains no memory.
  */
+import { lastingBytesOf } from '../../base/received-bytes.ts'
 import type { Zxid } from '../../base/zxid.ts'
 import type { TreeChange } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
@@ -82,9 +83,9 @@ export class StreamBuffer<S> {
   append(zxid: Zxid, { type, path, acl, parentAcl, data }: TreeChange): void {
     const slot = this.#tail
     if (slot === this.#head && slot.cursors === 0) return
-    // Copy the data, because the tree may reuse its memory. A pooled copy would keep more than the buffer counts.
-    const copy = this.selector.includeData && data !== undefined ? new Uint8Array(data) : undefined
-    slot.change = { zxid, type, path, acl, parentAcl, data: copy }
+    // The tree may reuse the data's memory, and a pooled copy would keep more than the buffer counts.
+    const kept = this.selector.includeData && data !== undefined ? lastingBytesOf(data) : undefined
+    slot.change = { zxid, type, path, acl, parentAcl, data: kept }
     this.#tail = emptySlot()
     slot.next = this.#tail
     this.#account(slot.change, 1)

@@ -80,6 +80,21 @@ describe('the block allocator', () => {
     assert.ok(made < 100, `${made} blocks`)
   })
 
+  it('reuses the blocks of a burst, but keeps at most 5 MiB of them', () => {
+    const madeBySecondBurst = (length: number): number => {
+      let made = 0
+      const blocks = new Blocks<Uint8Array>({ min: 64, max: 64 }, (wanted) => {
+        made += 1
+        return new Uint8Array(wanted)
+      })
+      const hold = (): Block => Object.assign(blocks.hold(length), { used: length })
+      for (const block of Array.from({ length: 12 }, hold)) blocks.release(block)
+      Array.from({ length: 12 }, hold)
+      return made - 12
+    }
+    assert.deepEqual([2 ** 17, 2 ** 20].map(madeBySecondBurst), [0, 7])
+  })
+
   it('keeps no huge block after its release', () => {
     const blocks = new Blocks<Uint8Array>({ min: 64, max: 64 }, (length) => new Uint8Array(length))
     const huge = blocks.hold(2 ** 21)

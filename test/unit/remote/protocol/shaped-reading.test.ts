@@ -56,6 +56,44 @@ describe('schema-driven message decoding @slow', () => {
     assert.deepEqual(shares, [true, false])
   })
 
+  describe('several large values', () => {
+    const setData = (length: number) => ({
+      type: 'setData',
+      path: '/',
+      data: new Uint8Array(length).fill(7),
+      version: -1,
+    })
+    const multi = (...lengths: number[]) => ({
+      ...write,
+      operation: { type: 'multi', operations: lengths.map(setData) },
+    })
+
+    /** Returns for each value whether it is a view of the message. */
+    function viewsIn(bytes: Uint8Array, calls: readonly object[]): boolean[] {
+      const decoded = (inSteps(bytes).value as { calls: ReturnType<typeof multi>[] }).calls
+      assert.deepStrictEqual(decoded, calls)
+      return decoded.flatMap(({ operation }) => operation.operations.map(({ data }) => data.buffer === bytes.buffer))
+    }
+
+    it('are not copied if they fill the message of one call', () => {
+      const calls = [multi(50_000, 20_000, 100_000)]
+      assert.deepEqual(viewsIn(valueToBytes(frame(calls)), calls), [true, true, true])
+    })
+
+    it('are copied if the message is padded, or has other calls', () => {
+      const [one, two] = [[multi(50_000, 50_000)], [multi(50_000), multi(50_000)]]
+      assert.deepEqual(viewsIn(valueToBytes(frame(one, { padding: new Uint8Array(30_000) })), one), [false, false])
+      assert.deepEqual(viewsIn(valueToBytes(frame(two)), two), [false, false])
+    })
+
+    it('are copied if a repeated field replaces some of them', () => {
+      const kept = [multi(20_000)]
+      const bytes = valueToBytes(frame([multi(100_000, 100_000)], { callz: kept }))
+      bytes.set(Buffer.from('calls'), Buffer.from(bytes).indexOf('callz'))
+      assert.deepEqual(viewsIn(bytes, kept), [false])
+    })
+  })
+
   it('drops unknown fields at any depth', () => {
     const deep = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
     const strange = { later: [{ a: [1n, deep] }, null], ['x'.repeat(100)]: 1, constructor: 2, ü: 3 }

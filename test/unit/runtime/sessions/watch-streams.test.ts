@@ -1,6 +1,7 @@
 /** Tests watch streams and the change window without an ensemble, using random histories and consumer speeds. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
+import { markAsReceived } from '../../../../lib/base/received-bytes.ts'
 import type { Zxid } from '../../../../lib/base/zxid.ts'
 import { zxidOf } from '../../../../lib/base/zxid.ts'
 import { readAcl } from '../../../../lib/core/tree/acl.ts'
@@ -361,6 +362,25 @@ describe('watch stream buffering', () => {
     fixture.write(setData('/a', 'y'.repeat(5000)))
     assert.deepEqual(received, Array(4).fill(bytes('x'.repeat(5000))))
     assert.equal(new Set(received).size, 3)
+  })
+
+  it('copies a large value, unless it fills a frame that a client has sent', () => {
+    const { fixture, streams } = setUp({ changes: 10, bytes: 1_000_000 })
+    const [frame, reused] = [new Uint8Array(50_000), new Uint8Array(50_000)]
+    markAsReceived(frame)
+    const values = [frame.subarray(100), frame.subarray(30_000), reused]
+    const request = { path: '/a', recursive: false, includeData: true, from: fixture.state.lastZxid }
+    const areShared: boolean[] = []
+    const deliver = (events: readonly StreamEvent[]): void => {
+      for (const event of events) if ('data' in event) areShared.push(event.data === values[areShared.length])
+    }
+    const stream = streams.open(request, { identities: [], isRemote: true, deliver, onCaughtUp: () => {} })
+    for (const data of values) {
+      const { stamp, changes } = fixture.write({ type: 'setData', path: '/a', data, version: -1 })
+      streams.onChanged(stamp.zxid, changes)
+    }
+    stream.pump()
+    assert.deepEqual(areShared, [true, false, false])
   })
 
   it('charges a short batch so few reads that one turn serves dozens of streams', () => {
