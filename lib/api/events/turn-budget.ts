@@ -116,7 +116,9 @@ const byClock = new WeakMap<Clock, TurnBudget>()
 
 /** Returns the `TurnBudget` shared by all sessions that use this clock. */
 export function turnBudgetOf(clock: Clock): TurnBudget {
-  const known = byClock.get(clock) ?? new TurnBudget(clock)
-  byClock.set(clock, known)
-  return known
+  const known = byClock.get(clock)
+  if (known !== undefined) return known
+  const budget = new TurnBudget(clock)
+  byClock.set(clock, budget)
+  return budget
 }

@@ -3,10 +3,13 @@
  * a new session replaces the stream.
  */
 import type { StreamEvent } from '../../ports/session-link.ts'
-import { nameOf } from '../common/paths.ts'
 
 /** The name of the topic's child node that holds the latest message. */
 export const messageName = 'message'
+const messageSuffix = `/${messageName}`
+
+/** Returns the topic of a message node. */
+export const topicOf = (path: string): string => path.slice(0, -messageSuffix.length) || '/'
 
 export type TopicItem =
   | { readonly type: 'message'; readonly zxid: bigint; readonly path: string; readonly data: Uint8Array | undefined }
@@ -78,7 +81,7 @@ export class MessageReader {
   #onNodeEvent({ type, path, zxid, data }: Extract<StreamEvent, { path: string }>): void {
     if (this.#ambiguous !== undefined && this.#ambiguous.zxid !== zxid) this.#accept(this.#ambiguous)
     this.#ambiguous = undefined
-    if ((type !== 'created' && type !== 'changed') || path === this.#path || nameOf(path) !== messageName) return
+    if ((type !== 'created' && type !== 'changed') || path === this.#path || !path.endsWith(messageSuffix)) return
     const message = { type: 'message', zxid, path, data } as const
     if (this.#listed !== undefined) this.#listed.push(message)
     else if (type === 'created' && data === undefined) this.#ambiguous = message

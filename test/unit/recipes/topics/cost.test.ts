@@ -1,10 +1,12 @@
 /** The cost of topics, in virtual time and in counted work. */
 import assert from 'node:assert/strict'
 import { MessageReader } from '../../../../lib/recipes/topics/message-reader.ts'
+import { ServedLink } from '../../../../lib/remote/server/served-link.ts'
 import { SessionReads } from '../../../../lib/runtime/sessions/session-reads.ts'
 import { WatchStream } from '../../../../lib/runtime/sessions/watch-streams.ts'
 import { createTestEnsemble } from '../../../behaviour/modes/mode.ts'
 import { followerOf } from '../../../support/coords.ts'
+import { VirtualFleet } from '../../remote/fleet.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 
@@ -67,5 +69,56 @@ describe('the cost of a topic', () => {
     for (const own of received) assert.deepEqual(own, range(50))
     assert.equal(pulls.count, 0)
     assert.ok(batches.count <= 20 * 5 * 3, `${batches.count} batches`)
+  })
+})
+
+describe('the cost of a topic for remote clients', () => {
+  const connect = (fleet: VirtualFleet) => fleet.connect<unknown>({ valueEncoding: 'json' }).client
+
+  it('is one batch per commit and subscriber', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1 })
+    const received = range(5).map((): unknown[] => [])
+    for (const own of received) {
+      const topic = connect(fleet).topic('/news')
+      await fleet.until(topic.subscribe((message) => own.push(message)))
+    }
+    const topic = connect(fleet).topic('/news')
+    await fleet.until(topic.publish(0))
+    await fleet.advance(1_000)
+    using batches = counted(MessageReader.prototype, 'onEvents')
+    for (const burst of range(3)) {
+      await fleet.until(Promise.all(range(10).map((number) => topic.publish(10 * burst + number + 1))))
+      await fleet.advance(100)
+    }
+    for (const own of received) assert.deepEqual(own, range(31))
+    assert.equal(batches.count, 5 * 3)
+  })
+
+  it("does not make the reply to a publish overtake the publisher's own message", async () => {
+    await using fleet = await VirtualFleet.start({ members: 1 })
+    const [topic, order] = [connect(fleet).topic('/news'), [] as unknown[]]
+    await fleet.until(topic.subscribe((message) => order.push(message)))
+    await fleet.advance(1_000)
+    for (const number of range(2)) await fleet.until(topic.publish(number).then(() => order.push('published')))
+    assert.deepEqual(order, [0, 'published', 1, 'published'])
+  })
+
+  it('is one frame for the acknowledgement of a large message and the next pull', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1 })
+    const [topic, subscribed] = [connect(fleet).topic('/news'), connect(fleet).topic('/news')]
+    const received: unknown[] = []
+    await fleet.until(subscribed.subscribe((message) => received.push(message)))
+    const publish = async (count: number): Promise<void> => {
+      for (const _ of range(count)) {
+        await fleet.until(topic.publish('x'.repeat(150_000)))
+        await fleet.advance(20)
+      }
+    }
+    // The send windows must grow first.
+    await publish(5)
+    using frames = counted(ServedLink.prototype, 'onMessage')
+    await publish(10)
+    assert.equal(received.length, 15)
+    assert.ok(frames.count < 25, `${frames.count} frames`)
   })
 })
