@@ -71,8 +71,8 @@ export function instanceOf(id: string, data: Uint8Array | undefined): ServiceIns
   try {
     const description = { address, port, meta, weight } as ServiceDescription
     checkDescription(description)
-    const named = typeof url === 'string' ? { url } : {}
-    return { ...description, ...named, id, draining: draining === true }
+    // With a spread, each instance would get its own hidden class, which slows every loop over the instances.
+    return Object.assign(description, typeof url === 'string' && { url }, { id, draining: draining === true })
   } catch {
     return undefined
   }

@@ -124,8 +124,8 @@ const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number
   'tree of folders': [6, 21, walking(printTree)],
   'ls --recursive': [4, 14, walking(listRecursively)],
   'registration.update': [
-    2,
-    2,
+    1,
+    1,
     async (client, names) => {
       const registration = await client.services.register('api', { url: 'http://10.0.0.5' })
       await registration.update({ weight: 2 })
