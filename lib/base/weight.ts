@@ -12,7 +12,8 @@ export function weightOf(value: unknown): number {
   if (isBytes(value)) return value.length + leafBytes
   let weight = leafBytes
   // Avoid `Object.values`, which allocates an array per object: a call may contain thousands of operations.
-  if (Array.isArray(value)) for (const part of value) weight += weightOf(part)
+  if (Array.isArray(value))
+    for (const part of value) weight += typeof part === 'string' ? part.length + leafBytes : weightOf(part)
   else
     for (const name in value) {
       // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the check, but not `Object.hasOwn`.
