@@ -41,9 +41,7 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      # One process for all slow tests would exceed the default heap limit.
-      simulated npm run test:slow -- --jobs 1 unit/recipes/
-      simulated npm run test:slow -- --jobs 1 --skip unit/recipes/
+      simulated npm run test:slow -- --jobs 1
       simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
       ;;
     gate-simulation)
