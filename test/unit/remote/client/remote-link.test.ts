@@ -195,6 +195,31 @@ describe('a remote session @slow', () => {
     assert.equal(heldAtOpening, false)
   })
 
+  it('acknowledges a large reply with the calls that it causes, or alone if it causes none', async () => {
+    await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 1 } })
+    const frames: CallFrame[] = []
+    const misspeak = (frame: CallFrame): CallFrame => {
+      frames.push(frame)
+      return frame
+    }
+    const { client } = fleet.connect({ misspeak, sessionTimeoutMs: 60_000 })
+    const store = client.keyValue('store')
+    await fleet.until(store.set('key', new Uint8Array(80_000)))
+    const read = async (): Promise<void> => {
+      for (let count = 0; count < 10; count += 1) await store.get('key')
+    }
+    // Let the member's send window grow first.
+    await fleet.until(read())
+    await fleet.advance(1)
+    frames.length = 0
+    await fleet.until(read())
+    await fleet.advance(1)
+    assert.deepEqual(
+      frames.map(({ calls }) => calls.length),
+      [...Array.from({ length: 10 }, () => 1), 0],
+    )
+  })
+
   it('does not make the ensemble retain write results indefinitely if the client never acknowledges replies', async () => {
     await using fleet = await VirtualFleet.start({ members: 1 })
     const misspeak = (frame: CallFrame): CallFrame => ({
