@@ -5,7 +5,7 @@
 
 import { CoordError, type ErrorCode } from '../base/errors.ts'
 import type { Stat } from '../core/tree/stat.ts'
-import type { CallResult } from '../ports/session-link.ts'
+import type { CallResult, ChildValue } from '../ports/session-link.ts'
 
 /** The result of `getMode`. */
 export interface NodeModeInfo {
@@ -163,4 +163,25 @@ export const overtaken: CallResult = {
   type: 'error',
   code: 'COORD_CONNECTION_LOSS',
   reason: 'a later write of this client may have been applied before the read could be answered',
+}
+
+/** Splits the reply to a `getValues` read into views of the individual values. */
+export function splitValues(result: CallResult): readonly ChildValue[] {
+  const { data, lengths } = expect(result, 'values')
+  const { buffer } = data
+  let end = data.byteOffset
+  return lengths.map((length) => {
+    if (typeof length !== 'number') return length
+    end += length
+    return new Uint8Array(buffer, end - length, length)
+  })
+}
+
+/** Like `splitValues`, for a reply with stats. */
+export function splitNodes(result: CallResult): ({ data: Uint8Array | undefined; stat: Stat } | undefined)[] {
+  const { stats = [] } = expect(result, 'values')
+  return splitValues(result).map((value, index) => {
+    const stat = stats[index]
+    return stat === undefined || value === 'denied' ? undefined : { data: value ?? undefined, stat: statView(stat) }
+  })
 }
