@@ -5,17 +5,25 @@
  *
  * In every unusual case, it changes nothing and declines. The consumer then lists the items, and meets any error itself.
  */
-import { type Acl, isPermitted } from '../tree/acl.ts'
+import type { Acl } from '../tree/acl.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
-import { type Decider, type EvaluationContext, evaluate } from '../tree/evaluate.ts'
-import { anyVersion, type SubOperation } from '../tree/operation.ts'
+import type { Decider, EvaluationContext } from '../tree/evaluate.ts'
 import { joinPath } from '../tree/path.ts'
-import { pathLengthMax } from '../tree/request-limits.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
-import { childrenMax, duePrefixOf, isClaimable, isItem, passedMax } from './protocol.ts'
+import {
+  childrenMax,
+  duePrefixOf,
+  isClaimable,
+  isItem,
+  longSequence,
+  passedMax,
+  smallItemBytesMax,
+  writesOf,
+} from './protocol.ts'
+import { commit, foldersOf, mayReadAll } from './transactions.ts'
 
 type Request = DecisionRequest<'claim'>
 type Answer = DecisionAnswer<'claim'>
@@ -23,15 +31,13 @@ type Answer = DecisionAnswer<'claim'>
 /** The number of names that are tried besides those of claimed and passed items. It affects results. */
 const spareNames = 16
 
-/** From this number on, the text order of sequential names is not their order of creation. */
-const longSequence = 1e10
 /** The approximate number of changes that cost as much as one step of a sort. */
 const changesPerSortStep = 500
 /** The approximate number of names that are compared in the time of one change. */
 const namesPerChange = 200
 
-const declined: Answer = { of: 'claim', isDeclined: true, hasMore: false }
-const nothingFree: Answer = { of: 'claim', isDeclined: false, hasMore: false }
+const declined: Answer = { of: 'claim', isDeclined: true, hasMore: false, item: [] }
+const nothingFree: Answer = { of: 'claim', isDeclined: false, hasMore: false, item: [] }
 
 export class Claims implements Decider<'claim'> {
   authorizesItems(): boolean {
@@ -44,10 +50,10 @@ export class Claims implements Decider<'claim'> {
     request: Request,
     requested?: { readonly acl: Acl },
   ): Steps<Answer> {
-    const { tree, identities, stamp } = context
+    const { tree, stamp } = context
     if (request.passed.length > passedMax) return declined
     const folders = foldersOf(tree, root, 'items', 'taken', 'line', 'delayed')
-    if (folders.some((folder) => folder !== undefined && !isPermitted(folder.acl, 'r', identities))) return declined
+    if (!mayReadAll(context, folders)) return declined
     const [items, taken, line, delayed] = folders
     const [count, claimed] = [items?.numChildren ?? 0, taken?.numChildren ?? 0]
     if (!isClaimable(count, claimed) || (items?.creates ?? 0) > longSequence) return declined
@@ -59,13 +65,22 @@ export class Claims implements Decider<'claim'> {
     if (items === undefined || free <= (request.reserved ?? otherWaiters)) return nothingFree
     yield* sortChildren(items)
     const name = firstFree(tree, items, taken, new Set(request.passed))
-    if (!name || !isPermitted(tree.childOf(items, name)?.acl, 'r', identities)) return declined
-    const operations = claimOf(root, name, request, taken !== undefined, requested)
-    if (operations.some(({ path }) => path.length > pathLengthMax)) return declined
-    const evaluated = evaluate(context, { type: 'multi', operations })
-    const { type } = 'type' in evaluated ? evaluated : yield* evaluated
-    if (type === 'error') return declined
-    return { of: 'claim', isDeclined: false, hasMore: free - 1 > otherWaiters && !mayHaveDue, name, token: stamp.zxid }
+    const item = name === undefined ? undefined : tree.childOf(items, name)
+    if (name === undefined || item === undefined || !mayReadAll(context, [item])) return declined
+    const { czxid, cversion, version } = item.stat()
+    // The counters turn negative when they overflow.
+    const isReturned = item.dataLength <= smallItemBytesMax && cversion >= 0 && version >= 0
+    const answer: Answer = {
+      of: 'claim',
+      isDeclined: false,
+      hasMore: free - 1 > otherWaiters && !mayHaveDue,
+      name,
+      token: stamp.zxid,
+      item: isReturned ? [{ czxid, cversion: cversion + 1, version, data: item.copyOfData() }] : [],
+    }
+    const writes = writesOf(root, request, answer)
+    if (taken === undefined) writes.unshift({ type: 'create', path: joinPath(root, 'taken'), mode: 'container' })
+    return (yield* commit(context, writes, requested)) ? answer : declined
   }
 
   changesOf({ passed }: Request, tree: DataTree, root: string): number {
@@ -82,11 +97,6 @@ export class Claims implements Decider<'claim'> {
   restore(): void {
     requireIntact(false, 'claims have no snapshot records')
   }
-}
-
-function foldersOf(tree: DataTree, root: string, ...names: readonly string[]): (Znode | undefined)[] {
-  const queue = tree.find(root)
-  return names.map((name) => queue && tree.childOf(queue, name))
 }
 
 function* sortChildren(folder: Znode): Steps<void> {
@@ -119,29 +129,4 @@ function firstFree(
     else if (isFree(name)) return name
   }
   return skipped.find(isFree)
-}
-
-function claimOf(
-  root: string,
-  name: string,
-  { nonce, waiter }: Request,
-  hasFolder: boolean,
-  requested: { readonly acl: Acl } | undefined,
-): SubOperation[] {
-  const marker = {
-    type: 'create',
-    mode: 'ephemeral',
-    data: undefined,
-    acl: requested?.acl,
-    isOfRecipe: requested === undefined,
-  } as const
-  const folder = joinPath(root, 'taken')
-  const operations: SubOperation[] = [
-    { ...marker, path: joinPath(root, `items/${name}/taken`), data: nonce },
-    { ...marker, path: joinPath(folder, name) },
-  ]
-  if (!hasFolder) operations.unshift({ ...marker, path: folder, mode: 'container', isRecipeParent: true })
-  if (waiter !== undefined)
-    operations.push({ type: 'delete', path: joinPath(root, `line/${waiter}`), version: anyVersion, isOfRecipe: true })
-  return operations
 }

@@ -1,4 +1,9 @@
-/** The item names and limits that the `claim` operation shares with the queue recipe. They are part of the log format. */
+/**
+ * The names, limits and transactions that the operations `claim` and `handOver` share with the recipes of queues and
+ * channels. They are part of the log format.
+ */
+import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
+import { joinPath } from '../tree/path.ts'
 
 // These limits bound the work of one entry.
 /** The most children of a folder. A replica sorts them at the first claim, and keeps them sorted while claims follow. */
@@ -7,6 +12,13 @@ export const childrenMax = 250_000
 const claimedMax = 10_000
 /** The most items that a request lets others pass. */
 export const passedMax = 1000
+/** The most values that one `handOver` takes. */
+export const handOversMax = 100
+
+/** From this number on, the text order of sequential names is not their order of creation. */
+export const longSequence = 1e10
+/** The size of the largest item that a consumer receives together with its claim. */
+export const smallItemBytesMax = 4096
 
 /** Whether the operation serves a queue of this size. */
 export const isClaimable = (items: number, claimed: number): boolean => items <= childrenMax && claimed <= claimedMax
@@ -21,3 +33,37 @@ export const isItem = (name: string): boolean => putName.test(name) || dueName.t
 
 /** Returns the start of the name of a delayed item with this due time. */
 export const duePrefixOf = (dueAt: number): string => String(dueAt).padStart(15, '0')
+
+/** A write of a consumer's transaction. */
+export type ConsumerWrite =
+  | { readonly type: 'delete'; readonly path: string }
+  | {
+      readonly type: 'create'
+      readonly path: string
+      readonly mode: 'ephemeral' | 'container'
+      readonly data?: Uint8Array | undefined
+    }
+
+/** Returns the writes that claim a queue's item. */
+export const claimOf = (root: string, name: string, nonce?: Uint8Array): [ConsumerWrite, ConsumerWrite] => [
+  { type: 'create', path: joinPath(root, `items/${name}/taken`), mode: 'ephemeral', data: nonce },
+  { type: 'create', path: joinPath(root, `taken/${name}`), mode: 'ephemeral' },
+]
+
+/**
+ * Returns the writes that take a channel's offer. The receipt notifies the producer. It is a container, so that the
+ * ensemble removes it if the producer has died.
+ */
+export const handOverOf = (root: string, name: string): [ConsumerWrite, ConsumerWrite] => [
+  { type: 'delete', path: joinPath(root, `offers/${name}`) },
+  { type: 'create', path: joinPath(root, `receipts/${name}`), mode: 'container' },
+]
+
+/** Returns the writes that an operation has made, apart from the creation of a folder. */
+export function writesOf(root: string, request: DecisionRequest, answer: DecisionAnswer): ConsumerWrite[] {
+  if (answer.of === 'handOver') return answer.offers.flatMap(({ name }) => handOverOf(root, name))
+  if (request.of !== 'claim' || answer.of !== 'claim' || answer.name === undefined) return []
+  const writes = claimOf(root, answer.name, request.nonce)
+  if (request.waiter === undefined) return writes
+  return [...writes, { type: 'delete', path: joinPath(root, `line/${request.waiter}`) }]
+}

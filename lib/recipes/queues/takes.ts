@@ -26,8 +26,8 @@ import {
 import { decodeValue } from '../../api/values/values.ts'
 import { Limiter } from '../../api/waiting/limiter.ts'
 import { ownBytes } from '../../base/bytes.ts'
-import { hasCode, ignoring } from '../../base/errors.ts'
-import { isClaimable } from '../../core/queues/protocol.ts'
+import { hasCode } from '../../base/errors.ts'
+import { claimOf, isClaimable, smallItemBytesMax } from '../../core/queues/protocol.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 import { sawCreate, watchEarly } from '../common/early-reads.ts'
@@ -35,7 +35,7 @@ import { isOutage } from '../common/failures.ts'
 import { usesLevel12 } from '../common/inheritance.ts'
 import { toJson } from '../common/json.ts'
 import { isClosed } from '../common/lifetime.ts'
-import { findNow, type NodeContent } from '../common/nodes.ts'
+import { findNow } from '../common/nodes.ts'
 import { childCount, listChildren } from '../common/parents.ts'
 import { below, nameOf, parentOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
@@ -48,17 +48,26 @@ import { invite } from '../locks/wait-queue.ts'
 import type { WaiterNode } from '../locks/waiter-nodes.ts'
 import { abandonTake, adoptTake, type PendingTake } from './abandoned-takes.ts'
 import { moveDue } from './delayed-items.ts'
-import { listFree, type QueueFront, withFront } from './queue-front.ts'
+import { listFree, type QueueFront, unlessUnavailable, withFront } from './queue-front.ts'
 import { type ItemClaim, QueueItem, withdrawClaim } from './queue-item.ts'
 import { attemptsOf, claimOn, countFailures, itemIdOf, type QueuePaths } from './queue-tree.ts'
 import { type UnknownClaim, withdrawIfApplied } from './unknown-claims.ts'
 
-/** A larger item is read only after its claim, so that a consumer that loses the race does not download it. */
-const earlyReadBytesMax = 4096
+/** A later answer may have been delayed by an outage, in which an operator could have deleted the claim. */
+const freshMs = 100
+/** The length above which sorting a queue's names takes long enough to delay other calls. */
+const sortedEarlyMin = 10_000
+
+interface ItemNode {
+  readonly data: Uint8Array | undefined
+  readonly stat: { readonly czxid: bigint; readonly pzxid: bigint; readonly cversion: number; readonly version: number }
+}
 
 interface NewClaim extends ItemClaim {
-  /** The read of the item that was sent behind the claim. Never rejects. */
-  readonly content: Promise<NodeContent | undefined> | undefined
+  /** The item, if the claim has returned it, or else the read that was sent behind the claim. Never rejects. */
+  readonly content: ItemNode | Promise<ItemNode | undefined> | undefined
+  /** Whether the answer with the item has arrived promptly, so that no read has to confirm the claim. */
+  readonly isFresh?: boolean
 }
 
 /** Delivers a session's items in the order of their claims, although some are read a round trip sooner than others. */
@@ -164,6 +173,8 @@ export class Takes<V> {
         ])
         const all = before + moved
         if (usesLevel12(session) && isClaimable(all, held)) {
+          // A listing lets the member sort the names between other calls, whereas a claim would hold up its reads.
+          if (all - held > spare && all > sortedEarlyMin) await listChildren(session, items, { limit: 1, signal })
           if (all - held > spare) next = await claimNext(true)
           else if (spare > 0) return undefined
         }
@@ -208,23 +219,23 @@ export class Takes<V> {
     throwIfAborted(signal)
     const { items } = this.#paths
     const nonce = this.#context.uniqueName()
-    const claimed = session
-      .decide(
-        parentOf(items),
-        { of: 'claim', nonce: toJson(nonce), passed: [...front.passed], ...request },
-        session.acl,
-      )
-      // The operation is not available below `/zookeeper`. The other path reports errors as on ZooKeeper.
-      .catch(ignoring('COORD_BAD_ARGUMENTS', 'COORD_UNIMPLEMENTED', 'COORD_NO_AUTH', 'COORD_INVALID_ACL'))
-      .then((answer) => {
-        const { isDeclined = true, hasMore = false, name, token } = answer ?? {}
-        front.isLong = hasMore
-        if (name === undefined || token === undefined) return isDeclined ? 'declined' : undefined
-        front.noteClaimed(name)
-        const path = claimOn(this.#paths, name)
-        const content = session.getData(below(items, name)).catch(() => undefined)
-        return { name, session, path, token, content, earlyWatch: watchEarly(session, path) }
-      })
+    const { clock } = this.#context
+    const sentAt = clock.now()
+    const claim = { of: 'claim', nonce: toJson(nonce), passed: [...front.passed], ...request } as const
+    const claimed = unlessUnavailable(session.decide(parentOf(items), claim, session.acl)).then((answer) => {
+      const { isDeclined = true, hasMore = false, name, token, item: [item] = [] } = answer ?? {}
+      front.isLong = hasMore
+      if (name === undefined || token === undefined) return isDeclined ? 'declined' : undefined
+      front.noteClaimed(name)
+      const path = claimOn(this.#paths, name)
+      // The answer's bytes may belong to the replica.
+      const content =
+        item === undefined
+          ? session.getData(below(items, name)).catch(() => undefined)
+          : { data: item.data && new Uint8Array(item.data), stat: { ...item, pzxid: token } }
+      const isFresh = item !== undefined && clock.now() - sentAt < freshMs
+      return { name, session, path, token, content, isFresh, earlyWatch: watchEarly(session, path) }
+    })
     return await this.#untilClaimed(session, claimed, { nonce }, signal)
   }
 
@@ -275,12 +286,10 @@ export class Takes<V> {
     if (session.state === 'suspended') await untilResumed(this.#context, session, path, signal)
     throwIfAborted(signal)
     const nonce = this.#context.uniqueName()
-    const creations = [
-      { type: 'create', path, data: toJson(nonce), mode: 'ephemeral' },
-      { type: 'create', path: below(taken, name), mode: 'ephemeral' },
-    ] as const
+    const creations = claimOf(parentOf(items), name, toJson(nonce))
     const written = claimOnce(this.#context, session, taken, creations, waiter, { stop: signal })
-    const readsEarly = !hasLostRace && stat.dataLength <= earlyReadBytesMax
+    // A larger item is read only after its claim, so that a consumer that loses the race does not download it.
+    const readsEarly = !hasLostRace && stat.dataLength <= smallItemBytesMax
     const content = readsEarly ? session.getData(below(items, name)).catch(() => undefined) : undefined
     const earlyWatch = hasLostRace ? undefined : watchEarly(session, path)
     const claimed = written.then((token) =>
@@ -337,7 +346,7 @@ export class Takes<V> {
     loading.catch(() => {})
     const confirm = async (): Promise<QueueItem<V> | undefined> => {
       const item = await loading
-      return (await item.confirm()) ? item : undefined
+      return (await (claim.isFresh ? item.confirmAtOnce() : item.confirm())) ? item : undefined
     }
     return deliveries.use(
       claim.session,
@@ -358,7 +367,7 @@ export class Takes<V> {
       id: itemIdOf(name, stat.czxid),
       attempt: attemptsOf(stat),
       failures: countFailures(stat),
-      bytes: stat.dataLength,
+      bytes: data?.length ?? 0,
       decode: () => decodeValue(this.#context.codec, data, path) as V,
     })
   }

@@ -28,6 +28,7 @@ import {
   batchOfAdds,
   claimRecords,
   decisionRecords,
+  handOverRecords,
   handshakes,
   jobRecords,
   keyValueRecords,
@@ -86,6 +87,7 @@ add('stored job records', jobRecords, store.encodeRecords, decodeRecords)
 add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecords)
 add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
 add('stored claim answer', claimRecords, store.encodeRecords, decodeRecords)
+add('stored hand-over answer', handOverRecords, store.encodeRecords, decodeRecords)
 add('stored batch of adds', batchOfAdds, encodeBatch, decodeBatch)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { ignoring } from '../../../../lib/base/errors.ts'
 import { hasLevel12 } from '../../../../lib/core/features.ts'
-import { passedMax } from '../../../../lib/core/queues/protocol.ts'
+import { passedMax, smallItemBytesMax } from '../../../../lib/core/queues/protocol.ts'
 import type { Client, Coord } from '../../../../lib/index.ts'
 import { contextOf } from '../../../../lib/recipes/common/target.ts'
 import type { AuditRecord } from '../../../../lib/runtime/sessions/audit-trail.ts'
@@ -62,6 +62,52 @@ describe('the claim operation', () => {
       )
     })
 
+  test('returns a small item in one round trip, and reads a large one', async ({ fleet, client }) => {
+    const queue = client.namespace('/', { valueEncoding: 'utf8' }).queue('/q')
+    const values = ['first', 'small', 'x'.repeat(smallItemBytesMax + 1), 'last']
+    const ids = await fleet.until(Promise.all(values.map((value) => queue.put(value))))
+    await fleet.until(queue.take())
+    const take = async () => {
+      const since = fleet.now
+      const item = await fleet.until(queue.take())
+      const { id, value, attempt, failures } = item
+      return { item, seen: [Math.round((fleet.now - since) / 10), id, value, attempt, failures] }
+    }
+    const { item, seen } = await take()
+    assert.deepEqual(seen, [1, ids[1], 'small', 1, 0])
+    await fleet.until(item.release())
+    assert.deepEqual((await take()).seen, [1, ids[1], 'small', 2, 1])
+    assert.deepEqual((await take()).seen, [2, ids[2], values[2], 1, 0])
+  })
+
+  test("reports the loss of an item before the reply to the consumer's next call", async ({ fleet, client, fill }) => {
+    await fill(1)
+    const lose = async (): Promise<boolean> => {
+      const item = await client.queue('/q').take()
+      await client.delete(item.path)
+      return item.held
+    }
+    assert.equal(await fleet.until(lose()), false)
+  })
+
+  test('delivers no item that was deleted while its answer was delayed', async ({
+    fleet,
+    coord,
+    remotes,
+    ...world
+  }) => {
+    await world.fill(4)
+    await fleet.until(world.client.queue('/q').take())
+    const taking = world.client.queue('/q').take()
+    await fleet.advance(3)
+    fleet.isolate(remotes[0] as (typeof remotes)[number])
+    await fleet.advance(500)
+    assert.ok(await fleet.until(coord.exists('/q/taken/i-0000000001')))
+    await fleet.until(coord.delete('/q/items/i-0000000001', { recursive: true }))
+    fleet.world.network.heal()
+    assert.equal((await fleet.until(taking)).value, 2)
+  })
+
   test('finds a released item among many that are held', async ({ fleet, client, coord, fill }) => {
     await fill(300)
     const held = await fleet.until(Promise.all(range(290).map(() => coord.queue('/q').take())))
@@ -112,7 +158,7 @@ describe('the claim operation', () => {
     await fleet.until(queue.take())
     const since = fleet.now
     assert.equal((await fleet.until(queue.take())).value, 1)
-    assert.equal(Math.round((fleet.now - since) / 10), 2)
+    assert.equal(Math.round((fleet.now - since) / 10), 1)
     await fleet.advance(1000)
     assert.equal((await fleet.until(queue.take())).value, 99)
   })
@@ -233,7 +279,7 @@ describe('the claim operation', () => {
     const queue = remote.client.queue('/q')
     const held = await fleet.until(queue.take())
     const failed = Promise.allSettled([queue.tryTake(), queue.tryTake()])
-    await fleet.advance(7)
+    await fleet.advance(3)
     fleet.isolate(remote)
     assert.deepEqual(
       (await fleet.until(failed)).map(({ status }) => status),
@@ -252,7 +298,7 @@ describe('the claim operation', () => {
     const { fleet, client, fill } = world
     await fill(1)
     const adds = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true, laterAmounts: Uint8Array.of(49) } as const
-    for (const request of [claim, adds])
+    for (const request of [claim, adds, { of: 'handOver', count: 1 } as const])
       await assert.rejects(fleet.until(contextOf(client).session.decide('/q', request)), {
         code: 'COORD_UNIMPLEMENTED',
       })
