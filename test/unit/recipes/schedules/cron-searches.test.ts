@@ -31,4 +31,18 @@ describe('the times of a cron expression', () => {
     assert.equal(second.next(1_700_000_000_500), next)
     assert.deepEqual([second, formatters.mock.callCount(), dates.mock.callCount()], [first, 0, 0])
   })
+
+  it('are repeated after the program has changed its time zone', () => {
+    const { TZ } = process.env
+    const nextIn = (zone: string): number | undefined => {
+      process.env['TZ'] = zone
+      return timesOf('0 3 * * *', undefined).next(Date.UTC(2027, 0, 1))
+    }
+    try {
+      assert.deepEqual([nextIn('UTC'), nextIn('Europe/Berlin')], [Date.UTC(2027, 0, 1, 3), Date.UTC(2027, 0, 1, 2)])
+    } finally {
+      if (TZ === undefined) delete process.env['TZ']
+      else process.env['TZ'] = TZ
+    }
+  })
 })
