@@ -150,10 +150,11 @@ describe('following the advice of', () => {
       machines.join({
         listen: { port: machines.portOf(machine) },
         bootstrap: fileLease(machines.pathOf('lease')),
+        storage: 'memory',
         replaceAfterMs: 4000,
       })
     await (await startReplica(0)).create('/orders')
-    await rejectsWith('COORD_FOUNDERS_DIFFER', machines.start(3), /same bootstrap option.*remove storage/)
+    await rejectsWith('COORD_FOUNDERS_DIFFER', machines.start(3), /same bootstrap, archive and storage options/)
     await assertOrders(await startReplica(3))
   })
 

@@ -62,6 +62,6 @@ export function rejectWithoutLease(zab: Zab): void {
   if (zab.configurations.latest?.configuration.founders.length !== 0) return
   zab.isOver = true
   const reason =
-    'the ensemble uses a bootstrap lease: replace the peers option with the same bootstrap option as the other members, and remove storage, share and role if you have set them'
+    'the ensemble uses a bootstrap lease: replace the peers option with the same bootstrap, archive and storage options as the other members, and remove share and role if you have set them'
   zab.outputs.push({ type: 'refused', code: 'COORD_FOUNDERS_DIFFER', reason })
 }
