@@ -42,7 +42,9 @@ process.on('disconnect', () => process.exit(1))
 const coord =
   joining &&
   (await library.joinEnsemble({ storage: joining.share === undefined ? 'memory' : undefined, ...joining, ...options }))
-if (coord !== undefined && clientPort !== undefined) await library.serveClients(coord, { port: clientPort })
+// Without `authenticate`, a client of an earlier release is rejected behind the test's proxy.
+if (coord !== undefined && clientPort !== undefined)
+  await library.serveClients(coord, { port: clientPort, authenticate: () => ({ access: 'write' }) })
 const client = coord ?? (await library.connect(urls, options))
 
 let lines = ''

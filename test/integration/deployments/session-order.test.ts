@@ -2,7 +2,6 @@
  * Pipelined calls, watches and recipes obey a session's guarantees in every deployment mode, while real processes are
  * closed, killed, paused and cut off. The clients and the rules are those of test/simulation/session-order.
  */
-import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -69,8 +68,7 @@ async function runProcesses(deployment: Deployment): Promise<Run> {
   const start = async (role: 'members' | 'clients', options: Partial<AppOptions>): Promise<ChildProcess> => {
     const release = legacy?.[role]
     const session = { sessionTimeoutMs: sessionTimeoutMsOf(deployment), strictOrder: release ? undefined : strictOrder }
-    const plan = options.plan && { ...options.plan, isLegacy: release === '0.6.0' }
-    const text = JSON.stringify({ directory: folder.path, release, session, ...options, plan })
+    const text = JSON.stringify({ directory: folder.path, release, session, ...options })
     const child = children.add(startProgram(program, [text], { execArgv: ['--no-warnings'] }))
     await answerOf(child)
     return child
@@ -157,26 +155,13 @@ describe('the guarantees of a session in real processes', () => {
         })
       }
 
-    for (const role of ['clients', 'members'])
-      it(`hold with ${role} of ${lastRelease}: seed ${seed}`, async () => {
-        assertRules(
-          await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { [role]: lastRelease } }),
-        )
-      })
-
-    it(`hold for clients of 0.6.0, apart from that release's watches: seed ${seed}`, async () => {
-      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { clients: '0.6.0' } })
-      assertRules(run, /watch|events are out of order|event follows|promises/)
-    })
-
-    it(`hold on members of 0.6.0, apart from that release's reads: seed ${seed}`, async () => {
-      const run = await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { members: '0.6.0' } })
-      assertRules(run, /read sees a later write/)
-      assert.ok(
-        Object.values(run.logs)
-          .flat()
-          .some(({ type }) => type === 'gap'),
-      )
-    })
+    // The oldest releases that still work with this one, and the last.
+    for (const [role, oldest] of Object.entries({ clients: '0.9.0', members: '0.10.0' }))
+      for (const release of [oldest, lastRelease])
+        it(`hold with ${role} of ${release}: seed ${seed}`, async () => {
+          assertRules(
+            await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { [role]: release } }),
+          )
+        })
   }
 })

@@ -91,7 +91,7 @@ describe('the manual’s examples for web frameworks', () => {
   it('serve a job’s state and progress in Express, but not its value', async () => {
     const app = lib().express()
     const mails = coord.jobs('mails')
-    await runSnippet(snippetOf('docs/guides/jobs.md', 'Listing jobs'), { app, mails })
+    await runSnippet(snippetOf('docs/guides/jobs.md', 'Status and progress'), { app, mails })
     const url = `${await serve(app)}/mails/welcome`
     assert.equal((await fetch(url)).status, 404)
     await mails.work(async (_, run) => {

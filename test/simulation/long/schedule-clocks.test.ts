@@ -274,7 +274,7 @@ describe('coord.schedule()', () => {
     }
   })
 
-  it('warns about a second schedule with the same name and path in one process', async () => {
+  it('rejects a second schedule with the same name and path in one process', async () => {
     await using ensemble = await createTestEnsemble({ size: 2 })
     const [a, b] = ensemble.coords
     const job = (): void => {}
@@ -284,7 +284,7 @@ describe('coord.schedule()', () => {
     assert.equal(await warningsOf(async () => b.schedule('report', nightly, job)), 0)
     assert.equal(await warningsOf(async () => a.schedule('other', nightly, job)), 0)
     assert.equal(await warningsOf(async () => a.namespace('/app').schedule('report', nightly, job)), 0)
-    assert.equal(await warningsOf(async () => a.namespace('/').schedule('report', nightly, () => {})), 1)
+    assert.throws(() => a.namespace('/').schedule('report', nightly, () => {}), /^TypeError: .*already has a schedule/)
     await ensemble.until(first.close())
   })
 

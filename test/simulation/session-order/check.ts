@@ -38,9 +38,9 @@ export function violationsOf({ logs, tree }: Run): Violations {
   return violations
 }
 
-/** Fails if a rule is broken that `tolerated` does not match. */
-export function assertRules(run: Run, tolerated?: RegExp): void {
-  const broken = [...violationsOf(run)].filter(([rule]) => tolerated?.test(rule) !== true)
+/** Fails if a rule is broken. */
+export function assertRules(run: Run): void {
+  const broken = [...violationsOf(run)]
   assert.ok(broken.length === 0, inspect(new Map(broken), { depth: 5 }))
   const results = Object.values(run.logs).flatMap((records) => records.filter(({ type }) => type === 'result'))
   assert.ok(results.length > 100, `only ${results.length} calls have settled`)

@@ -28,8 +28,6 @@ export interface WorkloadPlan {
   readonly hasRecipes: boolean
   /** Whether the client sometimes puts more reads between two writes than fit in one turn. */
   readonly hasBursts: boolean
-  /** Set for a release without `onGap`. */
-  readonly isLegacy?: boolean
 }
 
 export type Fault = 'none' | 'burst' | 'kill' | 'close' | 'pause' | 'cut' | 'expire'
@@ -188,7 +186,7 @@ export class Workload {
 
   #addWatch(watch: WatchName, api: Client<string>, path: string, prefix: string): Promise<void> {
     const { log } = this.#surroundings
-    const options = this.#plan.isLegacy === true ? {} : { onGap: () => log({ type: 'gap', watch }) }
+    const options = { onGap: () => log({ type: 'gap', watch }) }
     const mode = watch === 'recursive' ? 'persistent-recursive' : 'persistent'
     return api.addWatch(path, mode, (event) => log({ type: 'event', watch, ...changeOf(event, prefix) }), options)
   }
