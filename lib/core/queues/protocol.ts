@@ -1,6 +1,6 @@
 /**
- * The names, limits and transactions that the operations `claim` and `handOver` share with the recipes of queues and
- * channels. They are part of the log format.
+ * The names, limits and transactions that the operations `claim`, `handOver` and `lease` share with the recipes of
+ * queues, channels and semaphores. They are part of the log format.
  */
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import { joinPath } from '../tree/path.ts'
@@ -59,11 +59,36 @@ export const handOverOf = (root: string, name: string): [ConsumerWrite, Consumer
   { type: 'create', path: joinPath(root, `receipts/${name}`), mode: 'container' },
 ]
 
+/** Encodes a semaphore's number of permits as the start of a waiter's or lease's name. */
+export const tagOf = (permits: number): string => Math.min(permits, 0xffff_ffff).toString(16).padStart(8, '0')
+
+/**
+ * Returns the path of a lease that the operation creates. Its sequence number is 0, so that a caller that validates its
+ * own lease counts this one as earlier.
+ */
+export const leasePathOf = (root: string, id: string): string => joinPath(root, `leases/${id}-0000000000`)
+
+const decoder = new TextDecoder()
+
+/** Returns the size that `resize` has stored in a semaphore's node. Any other data belongs to the application. */
+export function storedPermitsIn(data: Uint8Array | undefined): number | undefined {
+  if (data === undefined || data.length === 0) return undefined
+  try {
+    const { permits } = JSON.parse(decoder.decode(data)) as { readonly permits?: number }
+    return Number.isSafeInteger(permits) && (permits as number) > 0 ? permits : undefined
+  } catch {
+    return undefined
+  }
+}
+
 /** Returns the writes that an operation has made, apart from the creation of a folder. */
 export function writesOf(root: string, request: DecisionRequest, answer: DecisionAnswer): ConsumerWrite[] {
   if (answer.of === 'handOver') return answer.offers.flatMap(({ name }) => handOverOf(root, name))
-  if (request.of !== 'claim' || answer.of !== 'claim' || answer.name === undefined) return []
-  const writes = claimOf(root, answer.name, request.nonce)
-  if (request.waiter === undefined) return writes
-  return [...writes, { type: 'delete', path: joinPath(root, `line/${request.waiter}`) }]
+  const leave = (waiter: string | undefined): ConsumerWrite[] =>
+    waiter === undefined ? [] : [{ type: 'delete', path: joinPath(root, `line/${waiter}`) }]
+  if (request.of === 'claim' && answer.of === 'claim' && answer.name !== undefined)
+    return [...claimOf(root, answer.name, request.nonce), ...leave(request.waiter)]
+  if (request.of !== 'lease' || answer.of !== 'lease' || answer.token === undefined) return []
+  const path = leasePathOf(root, request.id)
+  return [{ type: 'create', path, mode: 'ephemeral', data: request.data }, ...leave(request.waiter)]
 }

@@ -41,13 +41,23 @@ interface LeaseRequest {
   readonly signal: AbortSignal | undefined
   /** `isFirst` is set if the session has no other unfinished call on the path. */
   readonly takeAtOnce: (demand: Demand, isFirst: boolean) => Promise<Lock | undefined>
-  /** Calls `onFirst` when the waiter becomes first, with whether there are more waiters than free permits. */
-  readonly enqueue: (onFirst: (isContended: boolean) => void, listsAtOnce: boolean) => Promise<Lock>
+  readonly enqueue: (calls: Contention, listsAtOnce: boolean) => Promise<Lock>
+}
+
+/** What a session's waiters on one path know about each other and about the semaphore. */
+export interface Contention {
+  /** The number of unfinished calls. */
+  readonly count: number
+  /** The unused permits that the session's latest first waiter has found. */
+  readonly free: number
+  /** Records what a waiter finds when it becomes first. `waiters` includes itself. */
+  noteFirst(free: number, waiters: number): void
 }
 
 /** A session's unfinished calls on one path. */
-class SessionCalls {
+class SessionCalls implements Contention {
   count = 0
+  free = 0
   /** Whether calls enqueue without trying first. It outlasts the calls, because contention usually does. */
   mustEnqueue = false
   /** The demand of the most recent burst on this path. */
@@ -67,8 +77,9 @@ class SessionCalls {
     this.mustEnqueue = true
   }
 
-  noteContention(isContended: boolean): void {
-    this.mustEnqueue = isContended
+  noteFirst(free: number, waiters: number): void {
+    this.free = free
+    this.mustEnqueue = waiters > free
   }
 
   noteEnded(wasQueued: boolean, isConnected: boolean): void {
@@ -138,7 +149,7 @@ class AcquireCall implements BurstCall {
 
   /** Called if a burst of several calls must enqueue. The session's other calls on this path then enqueue too. */
   noteNoRoom(): void {
-    if (this.attempt !== undefined) this.#calls.noteContention(true)
+    if (this.attempt !== undefined) this.#calls.mustEnqueue = true
   }
 
   /** Skips the wait queue: the caller receives the lease that the attempt has taken. */
@@ -152,7 +163,7 @@ class AcquireCall implements BurstCall {
     // The attempt may still be in flight. It never rejects, and neither does a release.
     void (this.#lease?.release() ?? this.attempt?.then((lease) => lease?.release()))
     this.#calls.noteQueued()
-    this.#resolve(this.#enqueue((isContended) => this.#calls.noteContention(isContended), listsAtOnce))
+    this.#resolve(this.#enqueue(this.#calls, listsAtOnce))
   }
 
   async #abort(signal: AbortSignal): Promise<never> {

@@ -3,7 +3,7 @@
  */
 
 import { below } from '../common/paths.ts'
-import { isContender, isLease, isShared, isWaiter, permitsOf } from './contenders.ts'
+import { isContender, isDecided, isLease, isShared, isWaiter, permitsOf } from './contenders.ts'
 import { inSequence } from './sequences.ts'
 
 /**
@@ -36,7 +36,8 @@ export interface HoldersAndWaiters {
 /** Omits the leases that have lost a race for the last permit, and are about to be deleted. */
 function withoutLosers(leases: readonly string[]): readonly string[] {
   if (leases.every((name) => permitsOf(name) >= leases.length)) return leases
-  const losers = new Set(inSequence(leases).filter((name, earlier) => earlier >= permitsOf(name)))
+  const ordered = inSequence(leases.filter((name) => !isDecided(name)))
+  const losers = new Set(ordered.filter((name, earlier) => earlier >= permitsOf(name)))
   return leases.filter((name) => !losers.has(name))
 }
 

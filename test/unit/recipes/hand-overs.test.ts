@@ -10,9 +10,10 @@ import { VirtualFleet } from '../remote/fleet.ts'
 const oneWayMs = 5
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 
-const test = testWith(async () => {
+async function start(compatibleWith?: string) {
   const join = { valueEncoding: 'json' } as const
-  const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs }, join })
+  const delayMs = { min: oneWayMs, max: oneWayMs }
+  const fleet = await VirtualFleet.start({ members: 1, delayMs, join: { ...join, compatibleWith } })
   const sent = { frames: 0 }
   const connect = (): Client<number> =>
     fleet.connect<number>({
@@ -30,7 +31,8 @@ const test = testWith(async () => {
   }
   const coord = fleet.machine.coord as Coord<number>
   return { fleet, coord, clients, sent, roundTripsOf, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
-})
+}
+const test = testWith(() => start())
 
 describe('a hand-over', () => {
   test('of a lock takes as long for the last waiter as for the first', async ({ fleet, clients, roundTripsOf }) => {
@@ -45,34 +47,49 @@ describe('a hand-over', () => {
     assert.deepEqual(counts, [3, 3, 3, 3])
   })
 
-  test('of a permit creates the lease and leaves the wait queue together', async ({ fleet, clients, roundTripsOf }) => {
-    const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
-    const next = clients[1].semaphore('/s', 1).acquire()
-    await fleet.advance(100)
-    assert.equal(await roundTripsOf(() => Promise.all([held.release(), next])), 3)
-    assert.deepEqual((await fleet.until(clients[0].getChildren('/s/line'))).children, [])
-  })
+  for (const [level, compatibleWith, roundTrips] of [
+    [11, '0.13.0', 3],
+    [12, undefined, 2],
+  ] as const) {
+    const testAt = testWith(() => start(compatibleWith))
 
-  test('of a permit keeps the place of a waiter that loses a race', async ({ fleet, coord, clients }) => {
-    const held = await fleet.until(coord.semaphore('/s', 1).acquire())
-    const order: number[] = []
-    const use = async (index: 0 | 1): Promise<void> => {
-      await using _lease = await clients[index].semaphore('/s', 1).acquire()
-      order.push(index)
-    }
-    const first = use(0)
-    await fleet.advance(100)
-    const second = use(1)
-    await fleet.advance(100)
-    await fleet.until(held.release())
-    // The first waiter has read that the permit is free, and its create is on the way.
-    await fleet.advance(3 * oneWayMs + 1)
-    const rival = await fleet.until(coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }))
-    await fleet.advance(100)
-    assert.deepEqual(order, [])
-    await fleet.until(Promise.all([coord.delete(rival), first, second]))
-    assert.deepEqual(order, [0, 1])
-  })
+    testAt(
+      `of a permit creates the lease and leaves the wait queue together at level ${level}`,
+      async ({ fleet, clients, roundTripsOf }) => {
+        const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
+        const next = clients[1].semaphore('/s', 1).acquire()
+        await fleet.advance(100)
+        assert.equal(await roundTripsOf(() => Promise.all([held.release(), next])), roundTrips)
+        assert.deepEqual((await fleet.until(clients[0].getChildren('/s/line'))).children, [])
+      },
+    )
+
+    testAt(
+      `of a permit keeps the place of a waiter that loses a race at level ${level}`,
+      async ({ fleet, coord, clients }) => {
+        const held = await fleet.until(coord.semaphore('/s', 1).acquire())
+        const order: number[] = []
+        const use = async (index: 0 | 1): Promise<void> => {
+          await using _lease = await clients[index].semaphore('/s', 1).acquire()
+          order.push(index)
+        }
+        const first = use(0)
+        await fleet.advance(100)
+        const second = use(1)
+        await fleet.advance(100)
+        await fleet.until(held.release())
+        // The first waiter knows that the permit is free, and its write is on the way.
+        await fleet.advance((2 * roundTrips - 3) * oneWayMs + 1)
+        const rival = await fleet.until(
+          coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }),
+        )
+        await fleet.advance(100)
+        assert.deepEqual(order, [])
+        await fleet.until(Promise.all([coord.delete(rival), first, second]))
+        assert.deepEqual(order, [0, 1])
+      },
+    )
+  }
 
   test("of values serves a session's waiting consumers together", async ({ fleet, clients, roundTripsOf }) => {
     const taken = Promise.all(range(20).map(() => clients[0].synchronousQueue('/c').take()))

@@ -7,7 +7,7 @@ import { joinEnsemble } from '../../behaviour/modes/mode.ts'
 
 describe('a blocked waiter', () => {
   it('is woken after losing the race for a semaphore lease, once the winner releases the lease', async () => {
-    await using coord = await joinEnsemble()
+    await using coord = await joinEnsemble({ compatibleWith: '0.13.0' })
     const other = await coord.openSession()
     const host = coord.recipeContext()
     await (await coord.semaphore('/s', 1).acquire()).release()

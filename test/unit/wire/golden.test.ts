@@ -32,6 +32,7 @@ import {
   handshakes,
   jobRecords,
   keyValueRecords,
+  leaseRecords,
   messages,
   ownedSessions,
   protectedSubmission,
@@ -88,6 +89,7 @@ add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecor
 add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
 add('stored claim answer', claimRecords, store.encodeRecords, decodeRecords)
 add('stored hand-over answer', handOverRecords, store.encodeRecords, decodeRecords)
+add('stored lease answer', leaseRecords, store.encodeRecords, decodeRecords)
 add('stored batch of adds', batchOfAdds, encodeBatch, decodeBatch)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)
 

@@ -122,7 +122,8 @@ describe('calls that are made together', () => {
   })
 
   test('are aborted separately, and leave no node', async ({ fleet, client }) => {
-    for (let afterMs = 1; afterMs < 20; afterMs += 3) {
+    // A lease takes one round trip of 10 ms.
+    for (let afterMs = 1; afterMs < 10; afterMs += 2) {
       const aborted = codeOf(client.semaphore('/a', 1).acquire({ timeoutMs: afterMs }))
       const [code, held] = await fleet.until(Promise.all([aborted, lease(client, '/b')]))
       await fleet.advance(100)
