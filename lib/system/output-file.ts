@@ -8,6 +8,7 @@ import { type FileHandle, lstat, open, readlink, realpath } from 'node:fs/promis
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { isAbsent } from '../base/system-errors.ts'
+import { setImmediate } from './ambient.ts'
 import { removeFile, renameFile } from './busy-files.ts'
 import { removeScratchDirectory, scratchDirectory } from './scratch-directory.ts'
 import { syncDirectory } from './sync-directory.ts'
@@ -108,5 +109,32 @@ async function replaceFile<T>(file: string, fill: Fill<T>, signal: AbortSignal |
     throw error
   } finally {
     cancelRemoval()
+  }
+}
+
+const bufferedBytesMax = 0x10_0000
+
+/** Combines small writes to a file, because each write takes a turn of the thread pool. Await each call. */
+export class WriteBuffer {
+  readonly #handle: FileHandle
+  readonly #bytes = Buffer.allocUnsafeSlow(bufferedBytesMax)
+  #used = 0
+
+  constructor(handle: FileHandle) {
+    this.#handle = handle
+  }
+
+  /** Like a write, this always yields to the event loop. */
+  async add(bytes: Uint8Array): Promise<void> {
+    if (this.#used + bytes.length > bufferedBytesMax) await this.flush()
+    else await new Promise((resolve) => setImmediate(resolve))
+    if (bytes.length > bufferedBytesMax) return this.#handle.writeFile(bytes)
+    this.#bytes.set(bytes, this.#used)
+    this.#used += bytes.length
+  }
+
+  async flush(): Promise<void> {
+    await this.#handle.writeFile(this.#bytes.subarray(0, this.#used))
+    this.#used = 0
   }
 }
