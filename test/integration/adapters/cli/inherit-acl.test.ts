@@ -173,4 +173,29 @@ describe('inherited ACLs in the CLI', () => {
     await cli(`revert ${late}`)
     assert.deepEqual(await aclsAt(key, late, own), [OPEN_ACL, aclOf('owner'), aclOf('owner')])
   })
+
+  it('revert makes a node follow again that gave a creator more than its parent does', async () => {
+    const creator = { scheme: 'digest', id: digestId('ann', 'pw'), permissions: 'c' }
+    await coord.create('/p', undefined, { acl: [...aclOf('owner'), creator] })
+    await coord.counter('/p/visits').add(1)
+    const before = await aclsAt('/p/visits')
+    assert.deepEqual(before, [[...aclOf('owner'), { ...creator, permissions: 'cdrw' }]])
+    for (const command of ['rm', 'revert']) assert.equal((await cli(`${command} /p/visits`)).code, 0)
+    assert.deepEqual(await aclsAt('/p/visits'), before)
+    await coord.setAcl('/p', aclOf('owner'))
+    assert.deepEqual(await aclsAt('/p/visits'), [aclOf('owner')])
+  })
+
+  it('revert keeps the own ACL of a node whose successor inherited', async () => {
+    await coord.create('/p', undefined, { acl: aclOf('owner') })
+    await coord.create('/p/visits', 1, { acl: aclOf('owner') })
+    await cli('rm /p/visits')
+    await coord.counter('/p/visits').add(5)
+    await cli('rm /p/visits')
+    const { changes } = JSON.parse((await cli('history /p/visits --json')).out)
+    const { code, text } = await cli(`revert /p/visits ${changes.at(-1).number}`)
+    assert.equal(code, 0, text)
+    await coord.setAcl('/p', aclOf('owner', 'new'))
+    assert.deepEqual(await aclsAt('/p/visits'), [aclOf('owner')])
+  })
 })
