@@ -57,6 +57,33 @@ describe('concurrent cancellations', () => {
     const calls = [job.send('early'), job.send('large', 'x'.repeat(9000)), job.cancel(), job.send('late')]
     assert.deepEqual(await ensemble.until(Promise.all(calls.map(codeOf))), [true, true, undefined, 'COORD_NO_NODE'])
   })
+
+  it('wake each job and parent once, and leave no history behind', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    const mails = coord.jobs<string>('mails')
+    const children = new Map<string, string>()
+    const send = async (kind: string, run: JobRun): Promise<unknown> => {
+      if (kind === 'parent') return codeOf(run.child('child', mails, `of ${run.id}`))
+      children.set(kind, run.id)
+      return [await run.waitFor('a'), await run.waitFor('b')]
+    }
+    await ensemble.until(mails.work(send, { capacity: 10 }))
+    const ids = ['approved', 'orphaned', 'cancelled']
+    const parents = await ensemble.until(Promise.all(ids.map((id) => mails.submit('parent', { id }))))
+    const late = await ensemble.until(mails.submit('late', { delayMs: 60_000 }))
+    await ensemble.advance(5000)
+    const childOf = (id: string) => mails.job(children.get(`of ${id}`) as string)
+    const calls = (): Promise<unknown>[] => [
+      ...ids.flatMap((id) => [childOf(id).send('b', 2), childOf(id).send('a', 1), childOf(id).send('a', 3)]),
+      late.send('a'),
+      ...[late, childOf('orphaned'), childOf('cancelled'), mails.job('cancelled')].map((job) => job.cancel()),
+    ]
+    await ensemble.until(Promise.all(calls()))
+    const results = await ensemble.until(Promise.all(parents.map((job) => codeOf(job.result()))))
+    assert.deepEqual(results, [[1, 2], 'COORD_STEP_FAILED', 'COORD_JOB_FAILED'])
+    assert.equal((await ensemble.until(coord.exists('/jobs/mails/steps')))?.numChildren ?? 0, 0)
+  })
 })
 
 describe('the progress reports of concurrent jobs', () => {
@@ -77,6 +104,20 @@ describe('the progress reports of concurrent jobs', () => {
     await using ensemble = await start()
     const entries = await ensemble.until(runReporting(ensemble.coords[0]))
     assert.ok(entries <= 8, `${entries} entries`)
+  })
+
+  it('share log entries although two workers of a process take turns', async () => {
+    await using ensemble = await start()
+    const [coord] = ensemble.coords
+    const mails = coord.jobs('mails')
+    const runs: JobRun[][] = [[], []]
+    const keep = (own: JobRun[]) => (_: unknown, run: JobRun) => ensemble.sleep(own.push(run) + 5000)
+    for (const own of runs) await ensemble.until(mails.work(keep(own), { capacity: 10 }))
+    await ensemble.until(Promise.all(range(20).map((at) => mails.submit(at))))
+    await ensemble.advance(1000)
+    const report = () => Promise.all(range(20).map(async (at) => runs[at % 2]?.[at >> 1]?.report(at)))
+    assert.equal(await ensemble.until(countEntries(coord, report)), 2)
+    await ensemble.advance(5000)
   })
 
   it('are ordinary writes at feature level 11', async () => {
@@ -133,30 +174,40 @@ describe('the progress reports of concurrent jobs', () => {
   })
 })
 
-describe('jobs that become due shortly after each other', () => {
-  it('start together, never early and at most 10 ms late', async () => {
+describe('delayed jobs', () => {
+  it('start on an idle worker in the order of their due times, however close those are', async () => {
+    await using ensemble = await start()
+    const mails = ensemble.coords[0].jobs<number>('mails')
+    const started: number[] = []
+    await ensemble.until(mails.work((ms) => void started.push(ms), { capacity: 10 }))
+    await ensemble.until(Promise.all([109, 106, 103, 100].map((ms) => mails.submit(ms, { delayMs: ms }))))
+    await ensemble.advance(1000)
+    assert.deepEqual(started, [100, 103, 106, 109])
+  })
+
+  it('start on a worker without steps, while a job with steps waits for the busy one', async () => {
     await using ensemble = await start()
     const [coord] = ensemble.coords
     const mails = coord.jobs<number>('mails')
-    const lateMs = new Map<number, number>()
-    const { clock } = coord.recipeContext()
-    let submittedAt = 0
-    await ensemble.until(mails.work((ms) => void lateMs.set(ms, clock.now() - submittedAt - ms), { capacity: 100 }))
-    const runAll = async (): Promise<void> => {
-      submittedAt = clock.now()
-      await Promise.all([...range(100).map((at) => 100 + at), 503].map((ms) => mails.submit(ms, { delayMs: ms })))
-      await ensemble.sleep(1000)
-    }
-    const entries = await ensemble.until(countEntries(coord, runAll))
-    assert.ok(entries <= 30, `${entries} entries`)
-    assert.equal(lateMs.size, 101)
-    // The first job shows how long the submission and a start take.
-    const lagMs = lateMs.get(100) as number
-    assert.ok(Math.abs((lateMs.get(503) as number) - lagMs) < 1)
-    assert.deepEqual(
-      [...lateMs].filter(([, ms]) => ms < 0 || ms > lagMs + 10),
-      [],
+    await ensemble.until(mails.work((ms) => ensemble.sleep(ms)))
+    await ensemble.until(mails.submit(5000))
+    await ensemble.until(mails.submit(0).then((job) => job.send('approval')))
+    // A worker behind the ZooKeeper gateway registers like this.
+    await ensemble.until(
+      coord.multi([
+        { type: 'create', path: '/jobs/mails/inbox/plain' },
+        {
+          type: 'create',
+          path: '/jobs/mails/workers/plain',
+          data: { takesJobs: true, capacity: 1 },
+          mode: 'ephemeral',
+        },
+      ]),
     )
+    await ensemble.until(mails.submit(0, { id: 'urgent', delayMs: 100, priority: -1 }))
+    await ensemble.advance(1000)
+    assert.deepEqual((await ensemble.until(coord.getChildren('/jobs/mails/inbox/plain'))).children, ['urgent'])
+    await ensemble.advance(5000)
   })
 
   it('take no entries while all workers are busy, and start once one is free', async () => {
@@ -189,7 +240,7 @@ describe('a burst of submissions', () => {
     assert.equal((await ensemble.until(mails.counts())).waiting, 1001)
   })
 
-  it('rewrites the node of a kept id, and each of its ids expires in its own time', async () => {
+  it('lets each kept id of a node expire in its own time', async () => {
     await using ensemble = await start()
     const [coord] = ensemble.coords
     const mails = coord.jobs('mails')
@@ -202,7 +253,8 @@ describe('a burst of submissions', () => {
     await ensemble.until(isNew('first'))
     await ensemble.advance(6000)
     await ensemble.until(isNew(`${other}`))
-    assert.equal((await ensemble.until(coord.exists(`/jobs/mails/taken/${bucketOf('first')}`)))?.version, 1)
+    // An import or export makes one write for each version.
+    assert.equal((await ensemble.until(coord.exists(`/jobs/mails/taken/${bucketOf('first')}`)))?.version, 0)
     assert.equal(await ensemble.until(isNew('first')), false)
     await ensemble.advance(6000)
     assert.deepEqual([await ensemble.until(isNew(`${other}`)), await ensemble.until(isNew('first'))], [false, true])
