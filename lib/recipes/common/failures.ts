@@ -1,5 +1,5 @@
 /** Classifies the errors of a recipe's calls. */
-import { CoordError, type ErrorCode, hasCode } from '../../base/errors.ts'
+import { CoordError, type ErrorCode, hasCode, ignoring } from '../../base/errors.ts'
 
 const outages: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'COORD_CONNECTION_LOSS',
@@ -27,3 +27,10 @@ export function isTransient(error: unknown): boolean {
 export function isConflict(error: unknown): error is CoordError {
   return hasCode(error, 'COORD_NODE_EXISTS', 'COORD_NO_NODE', 'COORD_BAD_VERSION', 'COORD_LOCK_LOST', 'COORD_NOT_EMPTY')
 }
+
+/**
+ * Resolves with undefined if the state machine does not evaluate an operation, for example below `/zookeeper`. The
+ * recipe then reads the nodes itself, which reports errors as on ZooKeeper.
+ */
+export const unlessUnavailable = <T>(decided: Promise<T>): Promise<T | undefined> =>
+  decided.catch(ignoring('COORD_BAD_ARGUMENTS', 'COORD_UNIMPLEMENTED', 'COORD_NO_AUTH', 'COORD_INVALID_ACL'))

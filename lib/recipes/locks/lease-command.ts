@@ -4,11 +4,11 @@
  * Invariant: a lease is either returned to the caller, or deleted in the background. Its path is known in advance.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { ignoring } from '../../base/errors.ts'
 import { leasePathOf } from '../../core/queues/protocol.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 import { watchEarly } from '../common/early-reads.ts'
+import { unlessUnavailable } from '../common/failures.ts'
 import { ownedBy } from '../common/holder-data.ts'
 import { usesLevel12 } from '../common/inheritance.ts'
 import { deleteOwn } from '../common/nodes.ts'
@@ -60,10 +60,7 @@ export async function commandLease(
   } as const
   const unshared = unshareRecipePath(context, session, parent)
   try {
-    const answered = session
-      .decide(root, request, session.acl, { signal })
-      // The operation is not available below `/zookeeper`. The other route reports errors as on ZooKeeper.
-      .catch(ignoring('COORD_BAD_ARGUMENTS', 'COORD_UNIMPLEMENTED', 'COORD_NO_AUTH', 'COORD_INVALID_ACL'))
+    const answered = unlessUnavailable(session.decide(root, request, session.acl, { signal }))
     const earlyWatch = watchEarly(session, path)
     const answer = await answered
     if (answer === undefined || answer.isDeclined) return undefined

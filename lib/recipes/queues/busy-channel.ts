@@ -10,12 +10,12 @@ import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { handOversMax } from '../../core/queues/protocol.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { whenAborted } from '../../system/aborts.ts'
+import { unlessUnavailable } from '../common/failures.ts'
 import { usesLevel12 } from '../common/inheritance.ts'
 import { childCount, listChildren } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import { Shared } from '../common/shared.ts'
 import { stopWatching } from '../common/watch-until.ts'
-import { unlessUnavailable } from './queue-front.ts'
 
 /** A value that a consumer has taken, with the name of its offer. */
 export interface Offer {
