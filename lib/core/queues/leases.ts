@@ -20,8 +20,9 @@ type Answer = DecisionAnswer<'lease'>
 // These limits bound the work of one entry, and affect results.
 /** The most bytes in the semaphore's node, and in a lease. */
 const dataBytesMax = 4096
-/** The length from which a wait queue is not listed. */
-const longQueueMin = 100
+/** The number of children from which a node is not listed. */
+const longListMin = 100
+/** The most missing parents that are created. */
 const containersMax = 8
 
 const declined: Answer = { of: 'lease', isDeclined: true, free: 0, waiters: 0 }
@@ -39,11 +40,9 @@ export class Leases implements Decider<'lease'> {
   ): Steps<Answer> {
     const { tree, stamp } = context
     const semaphore = tree.find(root)
-    const folders = foldersOf(tree, root, 'leases', 'line', 'resized')
-    const [leases, line] = folders
+    const [leases, line] = foldersOf(tree, root, 'leases', 'line')
     if (!mayReadAll(context, [semaphore, leases, line]) || request.id.includes('/')) return declined
-    // Any other child may belong to a lock (recipes/locks/mixed-use.ts).
-    if ((semaphore?.numChildren ?? 0) > folders.filter((folder) => folder !== undefined).length) return declined
+    if (semaphore !== undefined && mayHaveLock(semaphore)) return declined
     if (Math.max(semaphore?.dataLength ?? 0, request.data.length) > dataBytesMax) return declined
     const free = Math.max(0, (storedPermitsIn(semaphore?.copyOfData()) ?? request.permits) - (leases?.numChildren ?? 0))
     const usage: Answer = { of: 'lease', isDeclined: false, free, waiters: line?.numChildren ?? 0 }
@@ -71,10 +70,15 @@ export class Leases implements Decider<'lease'> {
   }
 }
 
+/** Any sequential child may belong to a lock on the same path (recipes/locks/mixed-use.ts). */
+function mayHaveLock(semaphore: Znode): boolean {
+  return semaphore.numChildren >= longListMin || semaphore.childNames().some((name) => /\d{10}$/.test(name))
+}
+
 /** Reserves a permit for each waiter that precedes the caller, or all permits if those may not be passed. */
 function reservedIn(line: Znode | undefined, { permits, waiter }: Request): number {
   if (line === undefined) return 0
-  if (line.numChildren >= longQueueMin) return Number.POSITIVE_INFINITY
+  if (line.numChildren >= longListMin) return Number.POSITIVE_INFINITY
   const sequenceOf = (name: string): number => Number(name.slice(name.indexOf('-') + 1))
   const own = waiter === undefined ? Number.POSITIVE_INFINITY : sequenceOf(waiter)
   // A name without a number counts as earlier.

@@ -51,15 +51,9 @@ export async function createWaiter(...args: Parameters<typeof createSequential>)
   throw sequenceEndError(queuePath)
 }
 
-/** A guess at a new node's sequence number, with which the node is watched in the round trip of its create. */
-export interface Expectation {
-  readonly sequence: number
-  /** Called with the node's probable path, right behind the create. */
-  readonly onSent?: ((path: string) => void) | undefined
-}
-
 interface SequentialOptions extends Partial<Pick<WaiterKind, 'suffix' | 'tag'>> {
-  readonly expected?: Expectation | undefined
+  /** A guess at the sequence number, with which the node is watched in the round trip of its create. */
+  readonly expected?: number | undefined
 }
 
 /** Creates an ephemeral sequential node with a unique prefix. On failure, removes any node that was created. */
@@ -77,11 +71,12 @@ export async function createSequential(
   try {
     const options = { mode: 'ephemeral-sequential', signal } as const
     const created = createIn(context, session, queuePath, id + suffix, data, options)
-    const probable = expected && below(queuePath, id + suffix + `${expected.sequence}`.padStart(10, '0'))
-    if (probable !== undefined) expected?.onSent?.(probable)
+    const probable =
+      expected === undefined ? undefined : below(queuePath, id + suffix + `${expected}`.padStart(10, '0'))
     const early = probable === undefined ? undefined : watchEarly(session, probable)
     const { path, stat } = await created
     const sequence = Number(nameOf(path).slice(id.length + suffix.length))
+    // After a wrong guess, the watch still travels with the caller's next read.
     const earlyWatch = path === probable ? early : early && watchEarly(session, path)
     return { session, path, sequence, token: stat.czxid, earlyWatch, leave: () => deleteOwn(context, session, path) }
   } catch (error) {

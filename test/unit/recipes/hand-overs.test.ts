@@ -48,13 +48,13 @@ describe('a hand-over', () => {
   })
 
   for (const [level, compatibleWith, roundTrips] of [
-    [11, '0.13.0', 3],
+    [11, '0.13.0', 4],
     [12, undefined, 2],
   ] as const) {
     const testAt = testWith(() => start(compatibleWith))
 
     testAt(
-      `of a permit creates the lease and leaves the wait queue together at level ${level}`,
+      `of a permit takes ${roundTrips} round trips at level ${level}`,
       async ({ fleet, clients, roundTripsOf }) => {
         const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
         const next = clients[1].semaphore('/s', 1).acquire()
@@ -79,7 +79,7 @@ describe('a hand-over', () => {
         await fleet.advance(100)
         await fleet.until(held.release())
         // The first waiter knows that the permit is free, and its write is on the way.
-        await fleet.advance((2 * roundTrips - 3) * oneWayMs + 1)
+        await fleet.advance((roundTrips - 1) * oneWayMs + 1)
         const rival = await fleet.until(
           coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }),
         )

@@ -16,6 +16,8 @@ import { VirtualFleet } from '../../remote/fleet.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
+/** The operation declines while this node exists, because it is named like a lock's. */
+const note = '/s/note-0000000001'
 const request = { of: 'lease', id: 'f'.repeat(32), data: Uint8Array.of(49), permits: 2, containersAfter: 0 } as const
 
 async function start(compatibleWith?: string) {
@@ -80,8 +82,8 @@ describe('the lease operation', () => {
     const earlier = await fleet.until(coord.semaphore('/s', 2).acquire())
     const { path } = await fleet.until(client.semaphore('/s', 2).acquire())
     await fleet.until(earlier.release())
-    // With another child, the operation declines, and callers validate their own leases as those of 0.13.0 do.
-    await fleet.until(coord.create('/s/note', 0))
+    // Callers now validate their own leases as those of 0.13.0 do.
+    await fleet.until(coord.create(note, 0))
     const tried = await fleet.until(Promise.all(range(3).map(() => coord.semaphore('/s', 2).tryAcquire())))
     const paths = [path, ...tried.flatMap((lease) => lease?.path ?? [])]
     assert.deepEqual((await childrenOf('/s/leases')).map((name) => `/s/leases/${name}`).sort(), paths.sort())
@@ -89,7 +91,7 @@ describe('the lease operation', () => {
   })
 
   test('hides no holder that validated its lease before the semaphore grew', async ({ fleet, coord }) => {
-    await fleet.until(coord.create('/s/note', 0, { parents: true }))
+    await fleet.until(coord.create(note, 0, { parents: true }))
     await fleet.until(
       coord
         .semaphore('/s', 1)
@@ -97,7 +99,7 @@ describe('the lease operation', () => {
         .then((lease) => lease.release()),
     )
     await fleet.until(coord.semaphore('/s', 1).acquire())
-    await fleet.until(coord.delete('/s/note'))
+    await fleet.until(coord.delete(note))
     await fleet.until(coord.semaphore('/s', 2).acquire())
     assert.equal((await fleet.until(coord.lockStatus('/s'))).holders.length, 2)
   })
@@ -204,10 +206,9 @@ describe('the holders of a semaphore @slow', () => {
       }
       const used = Promise.all([...remotes, ...remotes, ...remotes].map(use))
       const disturb = async (): Promise<void> => {
-        // The operation declines while the node exists.
-        await fleet.until(other.create('/s/note', 0, { parents: true }))
+        await fleet.until(other.create(note, 0, { parents: true }))
         await fleet.advance(random.between(100, 400))
-        await fleet.until(other.delete('/s/note'))
+        await fleet.until(other.delete(note))
         await fleet.advance(random.between(500, 900))
         if (random.chance(0.5)) fleet.isolate(random.pick(remotes))
         else fleet.separate(random.pick(fleet.machines))
