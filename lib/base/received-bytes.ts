@@ -6,7 +6,7 @@ import { ownBytes } from './bytes.ts'
 
 const received = new WeakSet<ArrayBufferLike>()
 
-/** Frames below this size are not worth remembering. */
+/** A smaller value is never a view of its frame (value-bytes.ts), so its buffer need not be looked up. */
 const receivedBytesMin = 0x4000
 
 export function markAsReceived({ buffer }: Uint8Array): void {

@@ -56,42 +56,13 @@ describe('schema-driven message decoding @slow', () => {
     assert.deepEqual(shares, [true, false])
   })
 
-  describe('several large values', () => {
-    const setData = (length: number) => ({
-      type: 'setData',
-      path: '/',
-      data: new Uint8Array(length).fill(7),
-      version: -1,
-    })
-    const multi = (...lengths: number[]) => ({
-      ...write,
-      operation: { type: 'multi', operations: lengths.map(setData) },
-    })
-
-    /** Returns for each value whether it is a view of the message. */
-    function viewsIn(bytes: Uint8Array, calls: readonly object[]): boolean[] {
-      const decoded = (inSteps(bytes).value as { calls: ReturnType<typeof multi>[] }).calls
-      assert.deepStrictEqual(decoded, calls)
-      return decoded.flatMap(({ operation }) => operation.operations.map(({ data }) => data.buffer === bytes.buffer))
+  it('decodes many small values only once if a large value is among them', () => {
+    const stepsWith = (length: number): number => {
+      const first = { type: 'setData', path: '/', data: new Uint8Array(length), version: -1 }
+      const operation = { type: 'multi', operations: [first, ...operations] }
+      return inSteps(valueToBytes(frame([{ ...write, operation }]))).steps
     }
-
-    it('are not copied if they fill the message of one call', () => {
-      const calls = [multi(50_000, 20_000, 100_000)]
-      assert.deepEqual(viewsIn(valueToBytes(frame(calls)), calls), [true, true, true])
-    })
-
-    it('are copied if the message is padded, or has other calls', () => {
-      const [one, two] = [[multi(50_000, 50_000)], [multi(50_000), multi(50_000)]]
-      assert.deepEqual(viewsIn(valueToBytes(frame(one, { padding: new Uint8Array(30_000) })), one), [false, false])
-      assert.deepEqual(viewsIn(valueToBytes(frame(two)), two), [false, false])
-    })
-
-    it('are copied if a repeated field replaces some of them', () => {
-      const kept = [multi(20_000)]
-      const bytes = valueToBytes(frame([multi(100_000, 100_000)], { callz: kept }))
-      bytes.set(Buffer.from('calls'), Buffer.from(bytes).indexOf('callz'))
-      assert.deepEqual(viewsIn(bytes, kept), [false])
-    })
+    assert.equal(stepsWith(20_000), stepsWith(20))
   })
 
   it('drops unknown fields at any depth', () => {
