@@ -24,7 +24,7 @@ export class HedgedWrites {
    * bytes that the successful attempt had written.
    */
   #failure: Error | undefined
-  /** The writes share one timer, because a timer per write is costly. The pending write keeps the process alive. */
+  /** The writes share one timer, because a timer per write is costly. It does not keep the process alive. */
   #timer: NodeJS.Timeout | undefined
   #resolveSlow: ((isSlow: boolean) => void) | undefined
 

@@ -7,7 +7,10 @@
  */
 import { assert } from './errors.ts'
 
-/** Every call passes several queues. V8 writes `#private` fields slowly until it has fully optimized a function. */
+/**
+ * The fields that change are not `#private`, because V8 writes such fields slowly until it has optimized a function.
+ * Logging a queue therefore prints its items, so keep it in a `#private` field.
+ */
 export class IdQueue<T> {
   private slots: (T | undefined)[] = []
   /** The id of the item in slot 0. */

@@ -65,6 +65,9 @@ function runtimeSuite(project: Project, runtime: Runtime): void {
   it('lets another process take over a shared member when the process that hosts the member is killed', () =>
     shareFailsOver(project, [command('share'), command('share')]))
 
+  it('delivers large messages intact through a shared member', () =>
+    project.check(command('large-messages', project.newDirectory())))
+
   for (const store of ['file', 'level'])
     it(`locks a ${store} store against other processes, and recovers it after a crash`, () =>
       storeIsExclusiveAndDurable(project, command(`${store}-store`)))
