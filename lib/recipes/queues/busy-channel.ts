@@ -3,8 +3,8 @@
  * place in the wait queue would cost more than the hand-over. These consumers therefore share one watch on the offers,
  * and take their values with one `handOver` operation (core/queues/hand-overs.ts), in the order of their calls.
  *
- * Invariant: a consumer never passes the wait queue. It joins that queue as soon as the channel has other waiters, or
- * has no value for the client for `busyMs`, so no consumer starves.
+ * Invariant: a consumer never passes the wait queue. It joins that queue once it finds other waiters there, or once its
+ * client has received no value for `busyMs`, so no consumer starves.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { handOversMax } from '../../core/queues/protocol.ts'
@@ -31,6 +31,8 @@ interface Consumer {
   isSent: boolean
 }
 
+const isAborted = ({ signal }: Consumer): boolean => signal?.aborted === true
+
 /** How long a channel counts as busy after a hand-over. */
 const busyMs = 100
 /** The most races in a row that a client loses before its consumers join the wait queue. */
@@ -46,7 +48,7 @@ export class BusyChannel {
   readonly #consumers = new Set<Consumer>()
   /** What the client knows of the offers. They are `absent` only while they are watched. */
   #offers: 'unknown' | 'absent' | 'present' = 'unknown'
-  /** A channel that has closed stays registered until its timer fires, so that it is not tried for every value. */
+  /** Whether consumers may join. A closed channel stays registered until its timer fires, which delays the next try. */
   #isOpen = true
   #isServing = false
   #lostRaces = 0
@@ -112,8 +114,8 @@ export class BusyChannel {
   }
 
   /**
-   * Whether there is a request to send. The client's calls that are in the wait queue go first. If new calls joined
-   * them there, that queue would never drain.
+   * Whether there is a request to send. The client's earlier calls, which list the offers or are in the wait queue, must
+   * finish first. New calls wait here instead of joining them, or the wait queue would never drain.
    */
   get #hasWork(): boolean {
     if (!this.#isOpen || this.#offers === 'absent') return false
@@ -137,7 +139,7 @@ export class BusyChannel {
     if (!this.#isOpen) this.#close()
   }
 
-  /** Resolves with whether the channel may stay open, like the next two methods. */
+  /** Like `#watch` and `#handOver`, resolves with false if the consumers must join the wait queue. */
   #isLineEmpty(): Promise<boolean> {
     return childCount(this.#session, below(this.#root, 'line')).then(
       (count) => count === 0,
@@ -166,12 +168,14 @@ export class BusyChannel {
     try {
       const answer = await unlessUnavailable(session.decide(root, { of: 'handOver', count: batch.length }, session.acl))
       const { isDeclined = true, offers = [] } = answer ?? {}
+      // The caller of an aborted consumer may no longer be waiting, so the others get the values first.
+      batch.sort((left, right) => Number(isAborted(left)) - Number(isAborted(right)))
       for (const [index, consumer] of batch.entries()) {
         consumer.isSent = false
         const offer = offers[index]
         // The answer's bytes may belong to the replica.
         if (offer !== undefined) this.#settle(consumer, { ...offer, data: offer.data && new Uint8Array(offer.data) })
-        else if (consumer.signal?.aborted === true) this.#settle(consumer, undefined)
+        else if (isAborted(consumer)) this.#settle(consumer, undefined)
       }
       if (offers.length === 0) return !isDeclined && ++this.#lostRaces < lostRacesMax
       this.#lostRaces = 0

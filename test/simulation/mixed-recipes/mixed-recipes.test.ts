@@ -157,6 +157,32 @@ async function queue({ ensemble, actors, below, pick, soon, settle, expectAbort 
   await ensemble.until(Promise.all(consumers))
 }
 
+/** Producers and consumers of both releases keep a channel busy. */
+async function channel({ ensemble, actors, below, pick, soon, settle, expectAbort }: Stage): Promise<void> {
+  const channels = actors.map(({ recipes, session }) => recipes.synchronousQueue(session, '/c'))
+  const [confirmed, taken] = [new Set<unknown>(), [] as unknown[]]
+  const stop = new AbortController()
+  const consumers = Array.from({ length: pick([2, 6]) }, async () => {
+    for (const own = pick(channels); !stop.signal.aborted; ) {
+      const value = await own.take({ signal: stop.signal }).catch(expectAbort)
+      if (value !== undefined) taken.push(value)
+      await ensemble.sleep(below(10))
+    }
+  })
+  const produce = async (lane: number): Promise<void> => {
+    const own = pick(channels)
+    for (let value = 10 * lane; value < 10 * (lane + 1); value += 1)
+      await own.put(value).then(() => confirmed.add(value))
+  }
+  const produced = Promise.all([0, 1, 2, 3].map((lane) => soon(50, () => produce(lane))))
+  await settle()
+  await ensemble.until(produced)
+  await ensemble.advance(1000)
+  stop.abort()
+  await ensemble.until(Promise.all(consumers))
+  assert.deepEqual([taken.length, new Set(taken)], [40, confirmed], 'a value was lost or delivered twice')
+}
+
 /** The waiting calls of a single consumer receive the items in the order of the calls. */
 async function batch({ ensemble, actors, below, pick }: Stage): Promise<void> {
   const kind = pick(['queue', 'priorityQueue'] as const)
@@ -223,7 +249,7 @@ describe('the recipes of two releases on the same path', () => {
   before(() => setWarningHandler(() => {}))
   after(() => setWarningHandler(undefined))
 
-  for (const [name, check] of Object.entries({ semaphore, counter, lock, queue, batch, together, polling }))
+  for (const [name, check] of Object.entries({ semaphore, counter, lock, queue, channel, batch, together, polling }))
     for (const seed of seedsToRun(3))
       it(`${name}, seed ${seed}`, async () => {
         const stage = await startStage(seed)

@@ -177,6 +177,29 @@ export function queueCases(open: OpenStage): void {
   })
 
   describe('a synchronous queue', () => {
+    it('delivers each value of busy producers once, and leaves no node behind', async () => {
+      await using stage = await open({ size: 3, seed: 5, valueEncoding: 'json' })
+      const [a, b, c] = stage.clients
+      const values = Array.from({ length: 24 }, (_, index) => index)
+      const [left, taken] = [[...values], [] as number[]]
+      const from = a.synchronousQueue('/hand')
+      const produce = async (): Promise<void> => {
+        while (left.length > 0) await from.put(left.shift())
+      }
+      const consume = async (client: typeof b): Promise<void> => {
+        for (let count = 0; count < 6; count += 1) taken.push((await client.synchronousQueue('/hand').take()) as number)
+      }
+      await stage.until(Promise.all([produce(), produce(), produce(), ...[b, b, c, c].map(consume)]))
+      assert.deepEqual(
+        taken.toSorted((x, y) => x - y),
+        values,
+      )
+      // A write follows the deletions of the receipts.
+      await stage.until(a.create('/done'))
+      for (const folder of ['offers', 'receipts', 'line'])
+        assert.equal((await stage.until(a.exists(`/hand/${folder}`)))?.numChildren ?? 0, 0, folder)
+    })
+
     it('resolves put() only after a consumer has taken the value', async () => {
       await using stage = await open({ size: 3, seed: 5, valueEncoding: 'json' })
       const [a, b] = stage.clients

@@ -116,6 +116,56 @@ describe('a busy channel', () => {
     await fleet.until(consumed)
   })
 
+  test('serves overlapping calls in turn during a backlog @slow', async ({ fleet, from, to }) => {
+    let [calls, passedMax] = [0, 0]
+    const produce = async (): Promise<void> => {
+      for (const value of range(5)) await from.put(value)
+    }
+    const consume = async (lane: number): Promise<void> => {
+      while (calls < 300) {
+        const turn = ++calls
+        await to.take()
+        passedMax = Math.max(passedMax, calls - turn)
+        await fleet.sleep(0.17 * lane)
+      }
+    }
+    const produced = Promise.all(range(60).map(produce))
+    await fleet.advance(50)
+    await fleet.until(Promise.all([produced, ...range(8).map(consume)]))
+    assert.ok(passedMax <= 16, `${passedMax} later calls began before one was served`)
+  })
+
+  test('gives no value to a call that has given up, while another waits', async (world) => {
+    const { fleet, remote, from, to } = world
+    await world.warmUp()
+    const stop = new AbortController()
+    const aborted = assert.rejects(to.take({ signal: stop.signal }), { name: 'AbortError' })
+    const waiting = to.take()
+    await fleet.advance(10)
+    const put = from.put(1)
+    await fleet.advance(2.5)
+    fleet.isolate(remote)
+    stop.abort()
+    await fleet.until(Promise.all([put, aborted]))
+    fleet.world.network.heal()
+    assert.equal(await fleet.until(waiting, 5000), 1)
+  })
+
+  test('delivers exactly the values whose put succeeds, whenever its client closes', async (world) => {
+    const { fleet, from } = world
+    const outcomes = new Set<string>()
+    for (const ms of range(8)) {
+      const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
+      await fleet.until(Promise.all([from.put('first'), channelOf(client).take()]))
+      const calls = Promise.allSettled([channelOf(client).take(), from.put(ms, { timeoutMs: 200 })])
+      await fleet.advance(ms)
+      const [[take, put]] = await fleet.until(Promise.all([calls, client.close()]))
+      assert.equal(take.status, put.status, `after ${ms} ms`)
+      outcomes.add(take.status)
+    }
+    assert.equal(outcomes.size, 2)
+  })
+
   test('takes no value for a call that has timed out or been aborted', async ({ fleet, from, to, warmUp }) => {
     await warmUp()
     const stop = new AbortController()
