@@ -13,16 +13,7 @@ import { joinPath } from '../tree/path.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
-import {
-  childrenMax,
-  duePrefixOf,
-  isClaimable,
-  isItem,
-  longSequence,
-  passedMax,
-  smallItemBytesMax,
-  writesOf,
-} from './protocol.ts'
+import { childrenMax, duePrefixOf, isClaimable, isItem, longSequence, passedMax, writesOf } from './protocol.ts'
 import { commit, foldersOf, mayReadAll } from './transactions.ts'
 
 type Request = DecisionRequest<'claim'>
@@ -36,8 +27,8 @@ const changesPerSortStep = 500
 /** The approximate number of names that are compared in the time of one change. */
 const namesPerChange = 200
 
-const declined: Answer = { of: 'claim', isDeclined: true, hasMore: false, item: [] }
-const nothingFree: Answer = { of: 'claim', isDeclined: false, hasMore: false, item: [] }
+const declined: Answer = { of: 'claim', isDeclined: true, hasMore: false }
+const nothingFree: Answer = { of: 'claim', isDeclined: false, hasMore: false }
 
 export class Claims implements Decider<'claim'> {
   authorizesItems(): boolean {
@@ -65,19 +56,9 @@ export class Claims implements Decider<'claim'> {
     if (items === undefined || free <= (request.reserved ?? otherWaiters)) return nothingFree
     yield* sortChildren(items)
     const name = firstFree(tree, items, taken, new Set(request.passed))
-    const item = name === undefined ? undefined : tree.childOf(items, name)
-    if (name === undefined || item === undefined || !mayReadAll(context, [item])) return declined
-    const { czxid, cversion, version } = item.stat()
-    // The counters turn negative when they overflow.
-    const isReturned = item.dataLength <= smallItemBytesMax && cversion >= 0 && version >= 0
-    const answer: Answer = {
-      of: 'claim',
-      isDeclined: false,
-      hasMore: free - 1 > otherWaiters && !mayHaveDue,
-      name,
-      token: stamp.zxid,
-      item: isReturned ? [{ czxid, cversion: cversion + 1, version, data: item.copyOfData() }] : [],
-    }
+    if (name === undefined || !mayReadAll(context, [tree.childOf(items, name)])) return declined
+    const hasMore = free - 1 > otherWaiters && !mayHaveDue
+    const answer: Answer = { of: 'claim', isDeclined: false, hasMore, name, token: stamp.zxid }
     const writes = writesOf(root, request, answer)
     if (taken === undefined) writes.unshift({ type: 'create', path: joinPath(root, 'taken'), mode: 'container' })
     return (yield* commit(context, writes, requested)) ? answer : declined

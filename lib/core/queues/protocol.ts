@@ -17,8 +17,6 @@ export const handOversMax = 100
 
 /** From this number on, the text order of sequential names is not their order of creation. */
 export const longSequence = 1e10
-/** The size of the largest item that a consumer receives together with its claim. */
-export const smallItemBytesMax = 4096
 
 /** Whether the operation serves a queue of this size. */
 export const isClaimable = (items: number, claimed: number): boolean => items <= childrenMax && claimed <= claimedMax

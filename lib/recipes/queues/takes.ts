@@ -27,7 +27,7 @@ import { decodeValue } from '../../api/values/values.ts'
 import { Limiter } from '../../api/waiting/limiter.ts'
 import { ownBytes } from '../../base/bytes.ts'
 import { hasCode } from '../../base/errors.ts'
-import { claimOf, isClaimable, smallItemBytesMax } from '../../core/queues/protocol.ts'
+import { claimOf, isClaimable } from '../../core/queues/protocol.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 import { sawCreate, watchEarly } from '../common/early-reads.ts'
@@ -35,7 +35,7 @@ import { isOutage, unlessUnavailable } from '../common/failures.ts'
 import { usesLevel12 } from '../common/inheritance.ts'
 import { toJson } from '../common/json.ts'
 import { isClosed } from '../common/lifetime.ts'
-import { findNow } from '../common/nodes.ts'
+import { findNow, type NodeContent } from '../common/nodes.ts'
 import { childCount, listChildren } from '../common/parents.ts'
 import { below, nameOf, parentOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
@@ -53,21 +53,14 @@ import { type ItemClaim, QueueItem, withdrawClaim } from './queue-item.ts'
 import { attemptsOf, claimOn, countFailures, itemIdOf, type QueuePaths } from './queue-tree.ts'
 import { type UnknownClaim, withdrawIfApplied } from './unknown-claims.ts'
 
-/** A later answer may have been delayed by an outage, in which an operator could have deleted the claim. */
-const freshMs = 100
+/** A larger item is read only after its claim, so that a consumer that loses the race does not download it. */
+const earlyReadBytesMax = 4096
 /** The length above which sorting a queue's names takes long enough to delay other calls. */
 const sortedEarlyMin = 10_000
 
-interface ItemNode {
-  readonly data: Uint8Array | undefined
-  readonly stat: { readonly czxid: bigint; readonly pzxid: bigint; readonly cversion: number; readonly version: number }
-}
-
 interface NewClaim extends ItemClaim {
-  /** The item, if the claim has returned it, or else the read that was sent behind the claim. Never rejects. */
-  readonly content: ItemNode | Promise<ItemNode | undefined> | undefined
-  /** Whether the answer with the item has arrived promptly, so that no read has to confirm the claim. */
-  readonly isFresh?: boolean
+  /** The read of the item that was sent behind the claim. Never rejects. */
+  readonly content: Promise<NodeContent | undefined> | undefined
 }
 
 /** Delivers a session's items in the order of their claims, although some are read a round trip sooner than others. */
@@ -173,7 +166,7 @@ export class Takes<V> {
         ])
         const all = before + moved
         if (usesLevel12(session) && isClaimable(all, held)) {
-          // A listing lets the member sort the names between other calls, whereas a claim would hold up its reads.
+          // The member sorts the names for a listing between other calls, but for a claim, it delays all reads.
           if (all - held > spare && all > sortedEarlyMin) await listChildren(session, items, { limit: 1, signal })
           if (all - held > spare) next = await claimNext(true)
           else if (spare > 0) return undefined
@@ -219,22 +212,15 @@ export class Takes<V> {
     throwIfAborted(signal)
     const { items } = this.#paths
     const nonce = this.#context.uniqueName()
-    const { clock } = this.#context
-    const sentAt = clock.now()
     const claim = { of: 'claim', nonce: toJson(nonce), passed: [...front.passed], ...request } as const
     const claimed = unlessUnavailable(session.decide(parentOf(items), claim, session.acl)).then((answer) => {
-      const { isDeclined = true, hasMore = false, name, token, item: [item] = [] } = answer ?? {}
+      const { isDeclined = true, hasMore = false, name, token } = answer ?? {}
       front.isLong = hasMore
       if (name === undefined || token === undefined) return isDeclined ? 'declined' : undefined
       front.noteClaimed(name)
       const path = claimOn(this.#paths, name)
-      // The answer's bytes may belong to the replica.
-      const content =
-        item === undefined
-          ? session.getData(below(items, name)).catch(() => undefined)
-          : { data: item.data && new Uint8Array(item.data), stat: { ...item, pzxid: token } }
-      const isFresh = item !== undefined && clock.now() - sentAt < freshMs
-      return { name, session, path, token, content, isFresh, earlyWatch: watchEarly(session, path) }
+      const content = session.getData(below(items, name)).catch(() => undefined)
+      return { name, session, path, token, content, earlyWatch: watchEarly(session, path) }
     })
     return await this.#untilClaimed(session, claimed, { nonce }, signal)
   }
@@ -288,8 +274,7 @@ export class Takes<V> {
     const nonce = this.#context.uniqueName()
     const creations = claimOf(parentOf(items), name, toJson(nonce))
     const written = claimOnce(this.#context, session, taken, creations, waiter, { stop: signal })
-    // A larger item is read only after its claim, so that a consumer that loses the race does not download it.
-    const readsEarly = !hasLostRace && stat.dataLength <= smallItemBytesMax
+    const readsEarly = !hasLostRace && stat.dataLength <= earlyReadBytesMax
     const content = readsEarly ? session.getData(below(items, name)).catch(() => undefined) : undefined
     const earlyWatch = hasLostRace ? undefined : watchEarly(session, path)
     const claimed = written.then((token) =>
@@ -346,7 +331,7 @@ export class Takes<V> {
     loading.catch(() => {})
     const confirm = async (): Promise<QueueItem<V> | undefined> => {
       const item = await loading
-      return (await (claim.isFresh ? item.confirmAtOnce() : item.confirm())) ? item : undefined
+      return (await item.confirm()) ? item : undefined
     }
     return deliveries.use(
       claim.session,
@@ -367,7 +352,7 @@ export class Takes<V> {
       id: itemIdOf(name, stat.czxid),
       attempt: attemptsOf(stat),
       failures: countFailures(stat),
-      bytes: data?.length ?? 0,
+      bytes: stat.dataLength,
       decode: () => decodeValue(this.#context.codec, data, path) as V,
     })
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { ignoring } from '../../../../lib/base/errors.ts'
 import { hasLevel12 } from '../../../../lib/core/features.ts'
-import { passedMax, smallItemBytesMax } from '../../../../lib/core/queues/protocol.ts'
+import { passedMax } from '../../../../lib/core/queues/protocol.ts'
 import type { Client, Coord } from '../../../../lib/index.ts'
 import { contextOf } from '../../../../lib/recipes/common/target.ts'
 import type { AuditRecord } from '../../../../lib/runtime/sessions/audit-trail.ts'
@@ -61,24 +61,6 @@ describe('the claim operation', () => {
         range(80),
       )
     })
-
-  test('returns a small item in one round trip, and reads a large one', async ({ fleet, client }) => {
-    const queue = client.namespace('/', { valueEncoding: 'utf8' }).queue('/q')
-    const values = ['first', 'small', 'x'.repeat(smallItemBytesMax + 1), 'last']
-    const ids = await fleet.until(Promise.all(values.map((value) => queue.put(value))))
-    await fleet.until(queue.take())
-    const take = async () => {
-      const since = fleet.now
-      const item = await fleet.until(queue.take())
-      const { id, value, attempt, failures } = item
-      return { item, seen: [Math.round((fleet.now - since) / 10), id, value, attempt, failures] }
-    }
-    const { item, seen } = await take()
-    assert.deepEqual(seen, [1, ids[1], 'small', 1, 0])
-    await fleet.until(item.release())
-    assert.deepEqual((await take()).seen, [1, ids[1], 'small', 2, 1])
-    assert.deepEqual((await take()).seen, [2, ids[2], values[2], 1, 0])
-  })
 
   test("reports the loss of an item before the reply to the consumer's next call", async ({ fleet, client, fill }) => {
     await fill(1)
@@ -158,7 +140,7 @@ describe('the claim operation', () => {
     await fleet.until(queue.take())
     const since = fleet.now
     assert.equal((await fleet.until(queue.take())).value, 1)
-    assert.equal(Math.round((fleet.now - since) / 10), 1)
+    assert.equal(Math.round((fleet.now - since) / 10), 2)
     await fleet.advance(1000)
     assert.equal((await fleet.until(queue.take())).value, 99)
   })
@@ -279,7 +261,7 @@ describe('the claim operation', () => {
     const queue = remote.client.queue('/q')
     const held = await fleet.until(queue.take())
     const failed = Promise.allSettled([queue.tryTake(), queue.tryTake()])
-    await fleet.advance(3)
+    await fleet.advance(7)
     fleet.isolate(remote)
     assert.deepEqual(
       (await fleet.until(failed)).map(({ status }) => status),
