@@ -1,7 +1,9 @@
 /** A mirror reads many siblings with one request, and gets what it would get from single reads. */
 import assert from 'node:assert/strict'
 import { CoordError } from '../../../../lib/base/errors.ts'
+import { valuesReadMax } from '../../../../lib/core/tree/request-limits.ts'
 import { Mirror } from '../../../../lib/recipes/common/mirror.ts'
+import { fullGrant } from '../../../../lib/remote/server/grant.ts'
 import { VirtualFleet } from '../../remote/fleet.ts'
 import { onCall } from '../fixture.ts'
 
@@ -9,12 +11,13 @@ const names = Array.from({ length: 30 }, (_, index) => `k${index}`)
 
 async function start(dataOf: (index: number) => string | undefined) {
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 1 } })
-  const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
+  const remote = fleet.connect<string>({ valueEncoding: 'utf8' })
+  const { client } = remote
   await fleet.until(Promise.all(names.map((name, at) => client.create(`/c/${name}`, dataOf(at), { parents: true }))))
   const context = client.recipeContext()
   const alone: string[] = []
   onCall<'getData', [string]>(context.session, 'getData', (path) => alone.push(path))
-  return { fleet, client, context, alone, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
+  return { fleet, remote, client, context, alone, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
 }
 
 describe('a mirror of many siblings', () => {
@@ -63,4 +66,83 @@ describe('a mirror of many siblings', () => {
     await fleet.until(fleet.sleep(5000))
     assert.deepEqual([requests, names.map((name) => cache.get(name))], [2, names.map(() => 'new')])
   })
+
+  it('needs no second round trip per batch for large values', async () => {
+    const roundTripsFor = async (length: number): Promise<number> => {
+      await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 50, max: 50 } })
+      const { client } = fleet.connect<string>({ valueEncoding: 'utf8' })
+      const paths = Array.from({ length: 8 * valuesReadMax }, (_, index) => `/c/${index}`)
+      await fleet.until(Promise.all(paths.map((path) => client.create(path, 'x'.repeat(length), { parents: true }))))
+      const since = fleet.now
+      const cache = await fleet.until(client.treeCache('/c'))
+      assert.ok(paths.every((path) => cache.get(path.slice('/c/'.length))?.length === length))
+      return Math.round((fleet.now - since) / 100)
+    }
+    const [small, large] = [await roundTripsFor(10), await roundTripsFor(1500)]
+    assert.ok(large <= small + 2, `${large} round trips for large values, and ${small} for small ones`)
+  })
+
+  it('follows the changes that it missed while it was disconnected, also at the root', async () => {
+    await using stage = await start(() => 'old')
+    const { fleet, remote, client } = stage
+    const { client: other } = fleet.connect<string>({ valueEncoding: 'utf8' })
+    await fleet.until(Promise.all(names.map((name) => other.create(`/${name}`, 'old'))))
+    const cache = await fleet.until(client.treeCache('/'))
+    fleet.isolate(remote)
+    fleet.cut(remote)
+    const changes = [
+      other.setData('/', 'root'),
+      other.setData('/k1', 'new'),
+      other.delete('/k2'),
+      other.delete('/c/k3'),
+    ]
+    await fleet.until(Promise.all([...changes, other.create('/c/k4/inner', 'inner')]))
+    fleet.world.network.heal()
+    await fleet.advance(8000)
+    assert.deepEqual(
+      ['', 'k0', 'k1', 'k2', 'c/k3', 'c/k4/inner'].map((key) => cache.get(key)),
+      ['root', 'old', 'new', undefined, undefined, 'inner'],
+    )
+  })
+
+  it('stays within the grant of a remote client', async () => {
+    await using stage = await start(() => 'value')
+    const { fleet } = stage
+    await fleet.until(stage.client.create('/secret', 'secret'))
+    const grant = { ...fullGrant, root: '/c', access: 'read' } as const
+    await fleet.until(fleet.offer(grant))
+    const { client } = fleet.connect<string>({ valueEncoding: 'utf8', grant, root: '/c' })
+    assert.equal((await fleet.until(client.treeCache('/'))).get('k29'), 'value')
+    const { session } = client.recipeContext()
+    await assert.rejects(fleet.until(session.getNodes('/', ['secret'])), { code: 'COORD_NO_AUTH' })
+    assert.deepEqual(await fleet.until(session.getNodes('/c', ['..', '../secret', ''])), Array(3).fill(undefined))
+  })
+
+  for (const compatibleWith of [undefined, '0.13.0'] as const)
+    it(`shows only whole transactions${compatibleWith ? ', and reads each node alone beside 0.13.0' : ''}`, async () => {
+      await using fleet = await VirtualFleet.start({ delayMs: { min: 0, max: 3 }, join: { compatibleWith } })
+      const connect = () => fleet.connect<string>({ valueEncoding: 'utf8' }).client
+      const [writer, reader] = [connect(), connect()]
+      await fleet.until(Promise.all(names.map((name) => writer.create(`/c/${name}`, '0', { parents: true }))))
+      await fleet.until(reader.sync())
+      const context = reader.recipeContext()
+      let requests = 0
+      onCall<'getNodes', [string, string[]]>(context.session, 'getNodes', () => requests++)
+      const seen: string[] = []
+      const onChange = (): void => {
+        const values = names.map((name) => `${Buffer.from(mirror.nodes.get(`/c/${name}`)?.data ?? [])}`.trim())
+        seen.push([...new Set(values)].join())
+      }
+      const mirror = new Mirror(context, { path: '/c', depth: 1, onChange })
+      await fleet.until(mirror.start())
+      // The values outgrow the reply, so that one transaction is read with several requests.
+      const writes = Array.from({ length: 12 }, (_, index) => `${index + 1}`.padEnd(index * 1500)).map((data) =>
+        writer.multi(names.map((name) => ({ type: 'setData', path: `/c/${name}`, data }))),
+      )
+      await fleet.until(Promise.all(writes))
+      await fleet.advance(1000)
+      mirror.close()
+      assert.deepEqual([seen.filter((values) => values.includes(',')), seen.at(-1)], [[], '12'])
+      assert.equal(requests > 0, compatibleWith === undefined)
+    })
 })
