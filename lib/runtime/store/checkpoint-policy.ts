@@ -49,7 +49,7 @@ export class CheckpointPolicy {
   /** The number of entries applied since the last checkpoint started. */
   #entries = 0
   #bytes: number
-  /** The log that the start has applied. Undefined until the member serves, and empty once a checkpoint has begun. */
+  /** The size of the log when the member began to serve. Undefined until then, and zero once a checkpoint has begun. */
   #startLog: LogSize | undefined
   #isDemanded = false
   #isPaused = false
@@ -66,7 +66,7 @@ export class CheckpointPolicy {
     this.#entries += 1
   }
 
-  /** Called with the number of an entry's tree changes, which is at least 1. */
+  /** Counts an entry's tree changes, except the first, which `noteApplied` counts. */
   noteChanged(count: number): void {
     if (this.#startLog === undefined) this.#entries += count - 1
   }
@@ -89,6 +89,10 @@ export class CheckpointPolicy {
     this.#isPaused = true
   }
 
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
   /**
    * Whether a checkpoint is due.
    * @param records The number of records that the checkpoint would contain.
@@ -101,7 +105,7 @@ export class CheckpointPolicy {
     return this.isLong(this.#log, records, bytes, share)
   }
 
-  /** Whether the log that the start has applied makes a checkpoint due by itself. See `isDue`. */
+  /** Whether a checkpoint was already due when the member began to serve. See `isDue`. */
   wasDueAtStart(records: number, bytes: number): boolean {
     return this.isLong(this.#startLog ?? this.#log, records, bytes)
   }

@@ -1,7 +1,8 @@
 /** Maintenance makes progress however briefly each process runs, or each leader leads. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { JoinOptions } from '../../../lib/index.ts'
+import type { Coord, JoinOptions } from '../../../lib/index.ts'
+import { RemoteHost } from '../../../lib/remote/server/remote-host.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { Deployment } from '../../support/deployment.ts'
 
@@ -82,32 +83,56 @@ describe('a checkpoint that short runs leave unfinished', () => {
 })
 
 describe('a log of few entries with many changes', () => {
-  it('gets no checkpoint while it is written, but from the next process that closes', async () => {
-    await using deployment = new Deployment({ limits: { checkpointEntries: 40 } })
-    let finished = 0
-    const count = (event: unknown): void => {
-      if ((event as { type: string }).type === 'checkpointed') finished++
-    }
+  let deployment: Deployment
+  let finished = 0
+  const count = (event: unknown): void => {
+    if ((event as { type: string }).type === 'checkpointed') finished++
+  }
+
+  /** Starts the member, calls `use`, and closes the member. */
+  async function run(use: (coord: Coord<unknown>) => unknown = () => {}): Promise<void> {
+    await deployment.until(deployment.launch('a', 'a'))
+    const [coord, machine] = [deployment.coord('a'), deployment.machine('a')]
+    await deployment.until(Promise.resolve(use(coord)))
+    assert.equal((await deployment.until(coord.getChildren('/'))).children.length, 101)
+    machine.disk.syncMs = () => 10
+    await deployment.until(coord.close())
+    deployment.world.crash(machine)
+  }
+
+  beforeEach(async () => {
+    deployment = new Deployment({ limits: { checkpointEntries: 40 } })
+    finished = 0
     subscribe('embedded-coord:storage', count)
-    try {
-      const counts: number[] = []
-      for (const run of [0, 1, 2]) {
-        await deployment.until(deployment.launch('a', 'a'))
-        const [coord, machine] = [deployment.coord('a'), deployment.machine('a')]
-        const creates = Array.from(
-          { length: 100 },
-          (_, index) => ({ type: 'create', path: `/${index}`, data: 'x'.repeat(5000) }) as const,
-        )
-        if (run === 0) await deployment.until(coord.multi(creates))
-        assert.equal((await deployment.until(coord.getChildren('/'))).children.length, 101)
-        machine.disk.syncMs = () => 10
-        await deployment.until(coord.close())
-        deployment.world.crash(machine)
-        counts.push(finished)
-      }
-      assert.deepEqual(counts, [0, 1, 1])
-    } finally {
-      unsubscribe('embedded-coord:storage', count)
-    }
+    const data = 'x'.repeat(5000)
+    await run((coord) =>
+      coord.multi(Array.from({ length: 100 }, (_, index) => ({ type: 'create', path: `/${index}`, data }))),
+    )
+    assert.equal(finished, 0, 'batched writes cause no checkpoint while they are written')
+  })
+
+  afterEach(async () => {
+    unsubscribe('embedded-coord:storage', count)
+    await deployment[Symbol.asyncDispose]()
+  })
+
+  it('gets one checkpoint from the next process that closes', async () => {
+    await run()
+    assert.equal(finished, 1)
+    await run()
+    assert.equal(finished, 1)
+  })
+
+  it('does not keep the clients in other processes waiting for that checkpoint', async () => {
+    await run((coord) => new RemoteHost(coord.hosting))
+    assert.equal(finished, 0)
+  })
+
+  it('gets that checkpoint from a process that serves such clients for a while', async () => {
+    await run((coord) => {
+      new RemoteHost(coord.hosting)
+      return new Promise<void>((resolve) => deployment.world.scheduler.schedule(5000, resolve))
+    })
+    assert.equal(finished, 1)
   })
 })
