@@ -50,4 +50,28 @@ describe('a repeated publish', () => {
     assert.equal(await stage.publish(stage.own, '', 'new'), 1)
     assert.equal((await stage.fleet.until(stage.client.getData('/c'))).data, 'new')
   })
+
+  for (const isProtected of [false, true])
+    it(`cancels every ${isProtected ? 'protected ' : ''}rollout that starts just before its write`, async () => {
+      await using stage = await start()
+      const { fleet, client, own, publish } = stage
+      const { client: owner } = fleet.connect<string>({ valueEncoding: 'utf8' })
+      await fleet.until(owner.addAuth('digest', 'owner:password'))
+      const acl = isProtected ? [{ scheme: 'auth', id: '', permissions: 'cdrwa' }] : undefined
+      await fleet.until(owner.create('/c/secret', 'old', { acl }))
+      const other = new Revisions(owner.recipeContext(), '/c')
+      const candidate = new Map(['key', 'secret'].map((key) => [key, Buffer.from('candidate')]))
+      const outcomes = new Set<boolean>()
+      for (let delayMs = 0; delayMs < 20 * oneWayMs; delayMs += 3) {
+        const started = other.rollOut(candidate, { percent: 50 })
+        await fleet.advance(delayMs)
+        await publish(own, 'key', `${delayMs}`)
+        await fleet.until(started)
+        const [rollOut, key] = await fleet.until(Promise.all([owner.exists('/c/.rollout'), client.exists('/c/key')]))
+        assert.ok(rollOut === undefined || rollOut.mzxid > (key?.mzxid ?? 0n), `after ${delayMs} ms`)
+        outcomes.add(rollOut === undefined)
+        await fleet.until(other.cancel())
+      }
+      assert.equal(outcomes.size, 2)
+    })
 })
