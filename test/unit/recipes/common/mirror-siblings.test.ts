@@ -130,7 +130,7 @@ describe('a mirror of many siblings', () => {
       onCall<'getNodes', [string, string[]]>(context.session, 'getNodes', () => requests++)
       const seen: string[] = []
       const onChange = (): void => {
-        const values = names.map((name) => `${Buffer.from(mirror.nodes.get(`/c/${name}`)?.data ?? [])}`.trim())
+        const values = names.map((name) => new TextDecoder().decode(mirror.nodes.get(`/c/${name}`)?.data).trim())
         seen.push([...new Set(values)].join())
       }
       const mirror = new Mirror(context, { path: '/c', depth: 1, onChange })
