@@ -53,6 +53,19 @@ export function lockCases(open: OpenStage): void {
       await second.release()
     })
 
+    test('has one holder on each of many new paths, and is lost if its node is deleted', async (stage, [a, b]) => {
+      for (let order = 0; order < 6; order += 1) {
+        // Both clients come to expect new paths, and the second is wrong.
+        const held = await stage.until(a.lock(`/orders/${order}`))
+        if (order % 3 === 2) assert.equal(await stage.until(b.tryLock(`/orders/${order}`)), undefined)
+        else await stage.until(b.withLock(`/users/${order}`, () => {}))
+        assert.ok(held.held)
+        await stage.until(b.delete(held.path))
+        await stage.until(a.sync())
+        await stage.within(0, async () => assert.equal(held.held, false))
+      }
+    })
+
     test('can be acquired with a timeout of 0 only if it is free', async (stage, [a, b]) => {
       const none = { timeoutMs: 0 }
       const ways: readonly ((client: Client) => Promise<Pick<Lock, 'held' | 'release'>>)[] = [
