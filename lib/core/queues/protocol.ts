@@ -1,6 +1,6 @@
 /**
- * The names, limits and transactions that the operations `claim`, `handOver` and `lease` share with the recipes of
- * queues, channels and semaphores. They are part of the log format.
+ * The names, limits and transactions that the operations `claim` and `lease` share with the recipes of
+ * queues and semaphores. They are part of the log format.
  */
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import { joinPath } from '../tree/path.ts'
@@ -12,8 +12,6 @@ export const childrenMax = 250_000
 const claimedMax = 10_000
 /** The most items that a request lets others pass. */
 export const passedMax = 1000
-/** The most values that one `handOver` takes. */
-export const handOversMax = 100
 
 /** From this number on, the text order of sequential names is not their order of creation. */
 export const longSequence = 1e10
@@ -48,15 +46,6 @@ export const claimOf = (root: string, name: string, nonce?: Uint8Array): [Consum
   { type: 'create', path: joinPath(root, `taken/${name}`), mode: 'ephemeral' },
 ]
 
-/**
- * Returns the writes that take a channel's offer. The receipt notifies the producer. It is a container, so that the
- * ensemble removes it if the producer has died.
- */
-export const handOverOf = (root: string, name: string): [ConsumerWrite, ConsumerWrite] => [
-  { type: 'delete', path: joinPath(root, `offers/${name}`) },
-  { type: 'create', path: joinPath(root, `receipts/${name}`), mode: 'container' },
-]
-
 /** Encodes a semaphore's number of permits as the start of a waiter's or lease's name. */
 export const tagOf = (permits: number): string => Math.min(permits, 0xffff_ffff).toString(16).padStart(8, '0')
 
@@ -81,7 +70,6 @@ export function storedPermitsIn(data: Uint8Array | undefined): number | undefine
 
 /** Returns the writes that an operation has made, apart from the creation of a folder. */
 export function writesOf(root: string, request: DecisionRequest, answer: DecisionAnswer): ConsumerWrite[] {
-  if (answer.of === 'handOver') return answer.offers.flatMap(({ name }) => handOverOf(root, name))
   const leave = (waiter: string | undefined): ConsumerWrite[] =>
     waiter === undefined ? [] : [{ type: 'delete', path: joinPath(root, `line/${waiter}`) }]
   if (request.of === 'claim' && answer.of === 'claim' && answer.name !== undefined)

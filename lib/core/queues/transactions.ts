@@ -1,4 +1,4 @@
-/** What the operations of queues and channels share: they make the reads and the transaction of a consumer. */
+/** What the operations of queues and semaphores share: they make the reads and the transaction of a consumer. */
 import { type Acl, isPermitted } from '../tree/acl.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import { type EvaluationContext, evaluate } from '../tree/evaluate.ts'

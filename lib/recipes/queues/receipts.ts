@@ -1,7 +1,6 @@
 /** The producer's side of a hand-over: waits for the receipt of an offer, and deletes it (synchronous-queue.ts). */
 import type { WatchListener } from '../../api/options/call-options.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
-import { handOversMax } from '../../core/queues/protocol.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { deleteOwn } from '../common/nodes.ts'
 import { stopWatching, watchUntil } from '../common/watch-until.ts'
@@ -65,13 +64,15 @@ export class ReceiptWatch {
   }
 }
 
+const receiptsPerBatchMax = 100
+
 /** By session, the receipts that the next transaction deletes. */
 const batches = new WeakMap<RecipeSession, string[]>()
 
 /** Deletes a receipt, together with the session's others of this microtask. Never rejects. */
 export async function deleteReceipt(context: RecipeContext, session: RecipeSession, receipt: string): Promise<void> {
   const open = batches.get(session)
-  if (open !== undefined && open.length < handOversMax) {
+  if (open !== undefined && open.length < receiptsPerBatchMax) {
     open.push(receipt)
     return
   }

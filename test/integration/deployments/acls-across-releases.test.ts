@@ -6,7 +6,6 @@ import { serveClients } from '../../../adapters/clients/index.ts'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { hasLevel12 } from '../../../lib/core/features.ts'
 import { type Client, type Coord, CREATOR_ALL_ACL, joinEnsemble } from '../../../lib/index.ts'
-import { contextOf } from '../../../lib/recipes/common/target.ts'
 import { lastRelease, releasedWithClients } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { codeOf } from '../../support/outcomes.ts'
@@ -155,15 +154,5 @@ describe('protected recipes across releases', () => {
     await using client = await connect((await old.serveClients(restored, { port: 0 })).address, settings)
     await client.addAuth('digest', 'payroll:a password')
     await work(client)
-  })
-
-  it('do not keep the last release from restoring a snapshot that has the result of a hand-over', async () => {
-    const old = await releasedWithClients(lastRelease)
-    await using current = await joinEnsemble(settings)
-    await current.create('/channel/offers/a-', 1, { mode: 'ephemeral-sequential', parents: true })
-    const { offers } = await contextOf(current).session.decide('/channel', { of: 'handOver', count: 1 })
-    await current.exportSnapshot(folder.at('backup'))
-    await using restored = await old.joinEnsemble({ ...settings, restoreFrom: folder.at('backup') })
-    assert.deepEqual((await restored.getChildren('/channel/receipts')).children, [offers[0]?.name])
   })
 })

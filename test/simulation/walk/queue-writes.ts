@@ -50,26 +50,3 @@ export function claimItem(writer: Writer): void {
   const deleted = random.pick([[...markers, `/queue/items/${name}`], markers, []])
   for (const path of deleted) writer.write({ type: 'delete', path, version: -1 })
 }
-
-export function handOver(writer: Writer): void {
-  const { random, tree } = writer
-  for (let left = random.between(0, 3); left > 0; left -= 1) {
-    const path = `/channel/offers/${random.pick(['a', 'b', 'c'])}-`
-    const data = bytes(writer.value())
-    writer.write({ type: 'create', path, data, mode: 'ephemeral-sequential', parents: true, acl: writer.acl() })
-  }
-  const oldest = [...writer.childrenOf('/channel/offers')].sort((a, b) => (a.slice(-10) < b.slice(-10) ? -1 : 1))
-  const count = random.between(1, 4)
-  const answer = writer.decide('/channel', { of: 'handOver', count })
-  if (answer?.of !== 'handOver') return
-  const names = answer.offers.map(({ name }) => name)
-  assert.deepEqual(names, oldest.slice(0, Math.min(count, names.length)))
-  for (const name of names) {
-    assert.equal(tree.find(`/channel/offers/${name}`), undefined)
-    assert.equal(tree.find(`/channel/receipts/${name}`)?.mode, 'container')
-  }
-  if (names.length > 0) writer.outcomes.add('handed over')
-  // The producers withdraw the offers that this session may not take, or delete their receipts.
-  const deleted = answer.isDeclined ? oldest.map((name) => `offers/${name}`) : names.map((name) => `receipts/${name}`)
-  for (const path of deleted) writer.write({ type: 'delete', path: `/channel/${path}`, version: -1 })
-}

@@ -28,7 +28,6 @@ import {
   batchOfAdds,
   claimRecords,
   decisionRecords,
-  handOverRecords,
   handshakes,
   jobRecords,
   keyValueRecords,
@@ -88,7 +87,6 @@ add('stored job records', jobRecords, store.encodeRecords, decodeRecords)
 add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecords)
 add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
 add('stored claim answer', claimRecords, store.encodeRecords, decodeRecords)
-add('stored hand-over answer', handOverRecords, store.encodeRecords, decodeRecords)
 add('stored lease answer', leaseRecords, store.encodeRecords, decodeRecords)
 add('stored batch of adds', batchOfAdds, encodeBatch, decodeBatch)
 add('stored protected submission', protectedSubmission, encodeBatch, decodeBatch)

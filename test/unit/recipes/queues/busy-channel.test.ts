@@ -1,9 +1,6 @@
-/** From feature level 12, the consumers of a busy channel take their values without the wait queue. */
+/** A channel whose values follow each other quickly. */
 import assert from 'node:assert/strict'
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Client, Coord } from '../../../../lib/index.ts'
-import { contextOf } from '../../../../lib/recipes/common/target.ts'
-import type { AuditRecord } from '../../../../lib/runtime/sessions/audit-trail.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { VirtualFleet } from '../../remote/fleet.ts'
 
@@ -11,28 +8,27 @@ const range = (length: number): number[] => Array.from({ length }, (_, index) =>
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 const channelOf = (client: Client<unknown>) => client.synchronousQueue('/c')
 
-async function start(compatibleWith?: string) {
-  const join = { valueEncoding: 'json', compatibleWith } as const
+async function start() {
+  const join = { valueEncoding: 'json' } as const
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 1 }, join })
   const coord = fleet.machine.coord as Coord<unknown>
   const sent = { frames: 0 }
-  const connect = () =>
+  const connect = (counted = { frames: 0 }) =>
     fleet.connect<unknown>({
       valueEncoding: 'json',
       requestTimeoutMs: 2000,
       sessionTimeoutMs: 60_000,
       misspeak: (frame) => {
-        if (frame.calls.length > 0) sent.frames += 1
+        if (frame.calls.length > 0) counted.frames += 1
         return frame
       },
     })
-  const [remote, { client: producer }, { client: other }] = [connect(), connect(), connect()]
-  const consumer = remote.client
+  const [{ client: consumer }, { client: producer }, { client: other }] = [connect(), connect(sent), connect()]
   await fleet.until(Promise.all([consumer, producer, other].map((client) => client.sync())))
   const [from, to] = [channelOf(producer), channelOf(consumer)]
   return {
-    ...{ fleet, coord, remote, consumer, producer, other, from, to, sent },
-    /** Hands a value to the consumer, which makes the channel busy. */
+    ...{ fleet, coord, consumer, other, from, to, sent },
+    /** Hands a value to the consumer. */
     warmUp: () => fleet.until(Promise.all([from.put('first'), to.take()])),
     count: async (folder: string) => (await fleet.until(coord.exists(`/c/${folder}`)))?.numChildren ?? 0,
     zxid: async () => (await fleet.until(coord.setData('/', 0))).mzxid,
@@ -54,53 +50,40 @@ async function pass({ fleet, from, to }: Awaited<ReturnType<typeof start>>, coun
 }
 
 describe('a busy channel', () => {
-  const test = testWith(() => start())
+  const test = testWith(start)
 
-  for (const [width, entriesPerValue, framesPerValue] of [
-    [1, 3, 3],
-    [5, 1.5, 0.6],
-    [150, 1.1, 0.2],
-  ] as const)
-    test(`hands over ${width} values at a time in order, with few entries and frames`, async (world) => {
-      await pass(world, 3 * width, width)
-      const [before, sentBefore, count] = [await world.zxid(), world.sent.frames, 10 * width]
-      await pass(world, count, width)
-      const [entries, frames] = [Number((await world.zxid()) - before) - 1, world.sent.frames - sentBefore]
-      assert.ok(entries <= count * entriesPerValue + 2, `${entries} entries`)
-      assert.ok(frames <= count * framesPerValue + 2, `${frames} frames`)
-      await world.fleet.advance(200)
-      for (const folder of ['offers', 'receipts', 'line']) assert.equal(await world.count(folder), 0)
-    })
-
-  it('uses the wait queue below feature level 12', async () => {
-    await using world = await start('0.13.0')
+  test('costs its producer two frames per value', async (world) => {
+    await pass(world, 3, 1)
+    const before = world.sent.frames
     await pass(world, 10, 1)
+    assert.ok(world.sent.frames - before <= 20, `${world.sent.frames - before} frames`)
   })
 
-  test('sends its consumers to the wait queue, in order, once values stop', async (world) => {
-    const { fleet, from, to } = world
-    await world.warmUp()
-    const taken = Promise.all(range(3).map(() => to.take()))
-    await fleet.advance(50)
-    assert.equal(await world.count('line'), 0)
-    await fleet.advance(100)
-    assert.equal(await world.count('line'), 3)
-    for (const value of range(3)) await fleet.until(from.put(value))
-    assert.deepEqual(await fleet.until(taken), range(3))
+  test('deletes receipts together', async ({ fleet, from, to, warmUp, zxid, count }) => {
+    await warmUp()
+    const put = Promise.all(range(20).map((value) => from.put(value)))
+    await fleet.advance(20)
+    const before = await zxid()
+    assert.deepEqual(await fleet.until(Promise.all(range(20).map(() => to.take()))), range(20))
+    await fleet.until(put)
+    await fleet.advance(20)
+    const entries = Number((await zxid()) - before) - 1
+    assert.ok(entries <= 25, `${entries} entries`)
+    for (const folder of ['offers', 'receipts', 'line']) assert.equal(await count(folder), 0)
   })
 
-  test('lets no consumer pass the wait queue', async (world) => {
+  test('serves the waiting consumers of several processes in turn', async (world) => {
     const { fleet, from, to, other } = world
     await world.warmUp()
-    const busy = to.take()
-    await fleet.advance(10)
-    const waiting = channelOf(other).take()
+    const first = to.take()
+    await fleet.advance(20)
+    const second = channelOf(other).take()
     await fleet.advance(20)
     for (const value of range(2)) await fleet.until(from.put(value))
-    assert.deepEqual(await fleet.until(Promise.all([waiting, busy])), [0, 1])
+    assert.deepEqual(await fleet.until(Promise.all([first, second])), [0, 1])
   })
 
-  test('serves a client that loses every race', async ({ fleet, coord, from, to, warmUp }) => {
+  test('serves a distant client beside a faster one', async ({ fleet, coord, from, to, warmUp }) => {
     const near = coord.synchronousQueue('/c')
     await warmUp()
     await fleet.until(Promise.all([from.put('second'), near.take()]))
@@ -135,26 +118,10 @@ describe('a busy channel', () => {
     assert.ok(passedMax <= 16, `${passedMax} later calls began before one was served`)
   })
 
-  test('gives no value to a call that has given up, while another waits', async (world) => {
-    const { fleet, remote, from, to } = world
-    await world.warmUp()
-    const stop = new AbortController()
-    const aborted = assert.rejects(to.take({ signal: stop.signal }), { name: 'AbortError' })
-    const waiting = to.take()
-    await fleet.advance(10)
-    const put = from.put(1)
-    await fleet.advance(2.5)
-    fleet.isolate(remote)
-    stop.abort()
-    await fleet.until(Promise.all([put, aborted]))
-    fleet.world.network.heal()
-    assert.equal(await fleet.until(waiting, 5000), 1)
-  })
-
   test('delivers exactly the values whose put succeeds, whenever its client closes', async (world) => {
     const { fleet, from } = world
     const outcomes = new Set<string>()
-    for (const ms of range(8)) {
+    for (const ms of range(16)) {
       const { client } = fleet.connect<unknown>({ valueEncoding: 'json' })
       await fleet.until(Promise.all([from.put('first'), channelOf(client).take()]))
       const calls = Promise.allSettled([channelOf(client).take(), from.put(ms, { timeoutMs: 200 })])
@@ -180,7 +147,7 @@ describe('a busy channel', () => {
   test('delivers exactly the values whose put succeeds, whenever a take is aborted', async (world) => {
     const { fleet, from, to } = world
     const outcomes = new Set<string>()
-    for (const ms of range(8)) {
+    for (const ms of range(16)) {
       await world.warmUp()
       const stop = new AbortController()
       const calls = Promise.allSettled([to.take({ signal: stop.signal }), from.put(ms, { timeoutMs: 200 })])
@@ -199,21 +166,6 @@ describe('a busy channel', () => {
     await fleet.advance(10)
     const put = assert.rejects(from.put(1, { timeoutMs: 500 }), { code: 'COORD_TIMEOUT' })
     await fleet.until(Promise.all([consumer.close(), taken, put]))
-  })
-
-  test('takes no second value after an unknown outcome', async ({ fleet, remote, from, to, warmUp, count }) => {
-    await warmUp()
-    const taken = assert.rejects(to.take(), { code: 'COORD_CONNECTION_LOSS' })
-    await fleet.advance(10)
-    const put = from.put(1)
-    await fleet.advance(2.5)
-    fleet.isolate(remote)
-    await fleet.until(Promise.all([put, taken]))
-    const next = from.put(2)
-    fleet.world.network.heal()
-    await fleet.advance(5000)
-    assert.equal(await count('offers'), 1)
-    assert.deepEqual(await fleet.until(Promise.all([to.take(), next])), [2, undefined])
   })
 
   test('hands over large values between small ones, in order', async ({ fleet, from, to, warmUp }) => {
@@ -245,41 +197,11 @@ describe('a busy channel', () => {
     ['offers', 'crwa'],
     ['receipts', 'drwa'],
   ] as const)
-    test(`takes nothing with only ${permissions} on ${folder}`, async ({ fleet, coord, consumer, ...world }) => {
+    test(`takes nothing with only ${permissions} on ${folder}`, async ({ fleet, coord, ...world }) => {
       await world.warmUp()
       await fleet.until(coord.create('/c/offers/a-', 1, { mode: 'ephemeral-sequential' }))
       await fleet.until(coord.setAcl(`/c/${folder}`, anyone(permissions)))
-      const answer = await fleet.until(contextOf(consumer).session.decide('/c', { of: 'handOver', count: 1 }))
-      assert.deepEqual([answer.isDeclined, answer.offers], [true, []])
       await assert.rejects(fleet.until(world.to.take()), { code: 'COORD_NO_AUTH' })
       assert.equal((await fleet.until(coord.getEphemerals('/c'))).length, 1)
     })
-
-  test('takes no offer that the consumer may not read', async ({ fleet, coord, consumer }) => {
-    const offer = { mode: 'ephemeral-sequential', parents: true } as const
-    await fleet.until(coord.create('/c/offers/b-', 1, offer))
-    await fleet.until(coord.create('/c/offers/a-', 2, { ...offer, acl: anyone('cdwa') }))
-    const { offers } = await fleet.until(contextOf(consumer).session.decide('/c', { of: 'handOver', count: 2 }))
-    assert.deepEqual(
-      offers.map(({ name }) => name),
-      ['b-0000000000'],
-    )
-  })
-
-  test('drains at its hard quota, and is audited as its transaction', async ({ fleet, coord, to, warmUp }) => {
-    await warmUp()
-    await fleet.until(coord.create('/c/offers/a-', 1, { mode: 'ephemeral-sequential' }))
-    await fleet.until(coord.setQuota('/c', { hardCount: 1, hardBytes: 1 }))
-    await fleet.advance(10)
-    const records: unknown[] = []
-    const note = (record: unknown): unknown => records.push((record as AuditRecord).operations)
-    subscribe('embedded-coord:write', note)
-    assert.equal(await fleet.until(to.take()).finally(() => unsubscribe('embedded-coord:write', note)), 1)
-    assert.deepEqual(records, [
-      [
-        { type: 'delete', path: '/c/offers/a-0000000001' },
-        { type: 'create', path: '/c/receipts/a-0000000001', mode: 'container' },
-      ],
-    ])
-  })
 })

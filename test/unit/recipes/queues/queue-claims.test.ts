@@ -280,7 +280,7 @@ describe('the claim operation', () => {
     const { fleet, client, fill } = world
     await fill(1)
     const adds = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true, laterAmounts: Uint8Array.of(49) } as const
-    for (const request of [claim, adds, { of: 'handOver', count: 1 } as const])
+    for (const request of [claim, adds])
       await assert.rejects(fleet.until(contextOf(client).session.decide('/q', request)), {
         code: 'COORD_UNIMPLEMENTED',
       })
