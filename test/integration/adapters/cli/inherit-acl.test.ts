@@ -162,6 +162,20 @@ describe('inherited ACLs in the CLI', () => {
     assert.deepEqual(await aclsAt('/p/chosen', '/p/plain'), [OPEN_ACL, OPEN_ACL])
   })
 
+  it('import passes on no masked password, although the inherited ACL has no administrator', async () => {
+    const keys = coord.namespace('/p').keyValue('a')
+    const acl = aclOf('owner').map((entry) => ({ ...entry, permissions: 'cdrw' }))
+    for (const key of ['kept', 'deleted']) await keys.set(key, 1)
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.setAcl('/p', acl)
+    await cli('inherit-acl /p')
+    await keys.delete('deleted')
+    const { code, text } = await cli(`import ${folder.at('backup')} /p/key-value --verify`)
+    assert.equal(code, 0, text)
+    assert.equal(await keys.get('deleted'), 1)
+    assert.deepEqual(await aclsAt('/p/key-value/a/deleted'), [[{ ...acl[0], id: 'owner:x' }]])
+  })
+
   it('revert makes a deleted node follow again, unless it had its own ACL or its parent has another by now', async () => {
     await coord.create('/p', undefined, { acl: aclOf('owner') })
     const [key, late, own] = ['/p/key-value/a/key', '/p/key-value/a/late', '/p/own']
