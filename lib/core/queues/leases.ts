@@ -7,7 +7,8 @@
 import type { Acl } from '../tree/acl.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import type { Decider, EvaluationContext } from '../tree/evaluate.ts'
-import { joinPath, parentOf } from '../tree/path.ts'
+import { joinPath } from '../tree/path.ts'
+import { missingContainers } from '../tree/recipe-parents.ts'
 import { requireIntact } from '../tree/snapshot.ts'
 import type { Steps } from '../tree/steps.ts'
 import type { Znode } from '../tree/znode.ts'
@@ -22,8 +23,6 @@ type Answer = DecisionAnswer<'lease'>
 const dataBytesMax = 4096
 /** The number of children from which a node is not listed. */
 const longListMin = 100
-/** The most missing parents that are created. */
-const containersMax = 8
 
 const declined: Answer = { of: 'lease', isDeclined: true, free: 0, waiters: 0 }
 
@@ -48,12 +47,10 @@ export class Leases implements Decider<'lease'> {
     const usage: Answer = { of: 'lease', isDeclined: false, free, waiters: line?.numChildren ?? 0 }
     if (free === 0 || free <= (request.reserved ?? reservedIn(line, request))) return usage
     const answer = { ...usage, token: stamp.zxid }
+    const containers = missingContainers(tree, joinPath(root, 'leases'), request.containersAfter)
+    if (containers === undefined) return declined
     const writes = writesOf(root, request, answer)
-    const writesMax = writes.length + containersMax
-    for (let at = joinPath(root, 'leases'); tree.find(at) === undefined; at = parentOf(at)) {
-      if (at.length <= request.containersAfter || writes.length === writesMax) return declined
-      writes.unshift({ type: 'create', path: at, mode: 'container' })
-    }
+    writes.unshift(...containers.map((path) => ({ type: 'create', path, mode: 'container' }) as const))
     return (yield* commit(context, writes, requested)) ? answer : declined
   }
 
