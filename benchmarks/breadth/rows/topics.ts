@@ -14,7 +14,7 @@ interface Messages {
 }
 
 const publishing = (heading: Omit<Heading, 'peer'>, messagesOf: (size: number) => Messages): Row =>
-  row({ ...heading, peer: 'Redis pub/sub' }, (size) => {
+  row({ ...heading, peer: 'Redis pub/sub, which stores nothing' }, (size) => {
     const { input, count, clients = 1, topics = 1, bytes = 300 } = messagesOf(size)
     const [message, seen] = [{ text: 'x'.repeat(bytes) }, new Tally()]
     const receive = (value: unknown): void => {
