@@ -49,8 +49,8 @@ export class Leases implements Decider<'lease'> {
     const answer = { ...usage, token: stamp.zxid }
     const containers = missingContainers(tree, joinPath(root, 'leases'), request.containersAfter)
     if (containers === undefined) return declined
-    const writes = writesOf(root, request, answer)
-    writes.unshift(...containers.map((path) => ({ type: 'create', path, mode: 'container' }) as const))
+    const parents = containers.map((path) => ({ type: 'create', path, mode: 'container' }) as const)
+    const writes = [...parents, ...writesOf(root, request, answer)]
     return (yield* commit(context, writes, requested)) ? answer : declined
   }
 
