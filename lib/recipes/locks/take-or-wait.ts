@@ -17,7 +17,7 @@ import { backOff } from '../common/waiting.ts'
 import { watchUntil } from '../common/watch-until.ts'
 import { afterCleanups } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
-import { type EarlySteps, enqueue } from './wait-queue.ts'
+import { type EarlySteps, enqueue, hasWaiters } from './wait-queue.ts'
 import type { WaiterNode } from './waiter-nodes.ts'
 
 /** The callbacks of {@link takeOrWait}. Each resolves with undefined if nothing is available. */
@@ -53,7 +53,8 @@ export async function takeOrWait<T>(
         throw error
       },
     )
-  let taken: T | 'lost' | undefined = takeAtOnce && (await tryImmediately())
+  const isBehind = early.handsOn === true && hasWaiters(context.session, queuePath)
+  let taken: T | 'lost' | undefined = isBehind ? undefined : takeAtOnce && (await tryImmediately())
   for (let polls = 0; taken === undefined || taken === 'lost'; ) {
     const kind = { allowsTies: true, tag, ...plain }
     const waiter = await enqueue(context, queuePath, signal, kind, early).catch((error: unknown) => {
@@ -77,6 +78,7 @@ export async function takeOrWait<T>(
       taken ??= await watchUntil(context, tryAsFirst, signal)
     } finally {
       if (taken === undefined || taken === 'lost') void waiter.leave()
+      waiter.handOn?.()
     }
   }
   return taken

@@ -12,7 +12,7 @@ async function start() {
   const join = { valueEncoding: 'json' } as const
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 1 }, join })
   const coord = fleet.machine.coord as Coord<unknown>
-  const sent = { frames: 0 }
+  const [sent, sentByConsumer] = [{ frames: 0 }, { frames: 0 }]
   const connect = (counted = { frames: 0 }) =>
     fleet.connect<unknown>({
       valueEncoding: 'json',
@@ -23,11 +23,15 @@ async function start() {
         return frame
       },
     })
-  const [{ client: consumer }, { client: producer }, { client: other }] = [connect(), connect(sent), connect()]
+  const [{ client: consumer }, { client: producer }, { client: other }] = [
+    connect(sentByConsumer),
+    connect(sent),
+    connect(),
+  ]
   await fleet.until(Promise.all([consumer, producer, other].map((client) => client.sync())))
   const [from, to] = [channelOf(producer), channelOf(consumer)]
   return {
-    ...{ fleet, coord, consumer, other, from, to, sent },
+    ...{ fleet, coord, consumer, other, from, to, sent, sentByConsumer },
     /** Hands a value to the consumer. */
     warmUp: () => fleet.until(Promise.all([from.put('first'), to.take()])),
     count: async (folder: string) => (await fleet.until(coord.exists(`/c/${folder}`)))?.numChildren ?? 0,
@@ -57,6 +61,63 @@ describe('a busy channel', () => {
     const before = world.sent.frames
     await pass(world, 10, 1)
     assert.ok(world.sent.frames - before <= 20, `${world.sent.frames - before} frames`)
+  })
+
+  for (const [producers, framesMax] of [
+    [5, 60],
+    [1, 175],
+  ] as const)
+    test(`costs five consumers at most ${framesMax} frames for 50 values, ${producers} at a time`, async (world) => {
+      const { fleet, from, to, sentByConsumer } = world
+      await world.warmUp()
+      const before = sentByConsumer.frames
+      const lanes = (width: number, call: () => Promise<unknown>) =>
+        range(width).map(async () => {
+          for (const _ of range(50 / width)) await call()
+        })
+      await fleet.until(Promise.all([...lanes(producers, () => from.put(1)), ...lanes(5, () => to.take())]))
+      assert.ok(sentByConsumer.frames - before <= framesMax, `${sentByConsumer.frames - before} frames`)
+    })
+
+  for (const aborted of range(5))
+    test(`serves neighbours in turn after waiter ${aborted} has given up`, async ({ fleet, from, to, other }) => {
+      const stop = new AbortController()
+      const takes: Promise<unknown>[] = []
+      for (const [index, channel] of [to, to, channelOf(other), to, to].entries()) {
+        takes.push(channel.take(index === aborted ? { signal: stop.signal } : {}).catch(({ name }) => name))
+        await fleet.advance(20)
+      }
+      stop.abort()
+      for (const value of range(4)) await fleet.until(from.put(value))
+      const expected: unknown[] = range(4)
+      expected.splice(aborted, 0, 'AbortError')
+      assert.deepEqual(await fleet.until(Promise.all(takes)), expected)
+    })
+
+  for (const deleted of [[0], [1], [2], [0, 1, 2]])
+    test(`serves neighbours after the nodes of waiters ${deleted.join(', ')} were deleted`, async (world) => {
+      const { fleet, coord, from, to, count } = world
+      const takes = range(3).map(() => to.take())
+      await fleet.advance(20)
+      const paths = (await fleet.until(coord.getChildren('/c/line'))).children.map((name) => `/c/line/${name}`)
+      paths.sort((a, b) => a.slice(-10).localeCompare(b.slice(-10)))
+      for (const index of deleted) await fleet.until(coord.delete(paths[index] as string))
+      takes.push(to.take())
+      for (const value of range(4)) await fleet.until(from.put(value))
+      assert.deepEqual(new Set(await fleet.until(Promise.all(takes))), new Set(range(4)))
+      assert.equal(await count('line'), 0)
+    })
+
+  test('serves a long wait queue of two processes in turn', async ({ fleet, from, to, other }) => {
+    const takes: Promise<unknown>[] = []
+    for (const channel of [to, channelOf(other), to]) {
+      takes.push(...range(60).map(() => channel.take()))
+      await fleet.advance(30)
+    }
+    takes.push(...range(5).map(() => to.take()))
+    await fleet.advance(30)
+    for (const value of range(takes.length)) await fleet.until(from.put(value))
+    assert.deepEqual(await fleet.until(Promise.all(takes)), range(takes.length))
   })
 
   test('deletes receipts together', async ({ fleet, from, to, warmUp, zxid, count }) => {
