@@ -63,40 +63,21 @@ describe('recovery from a damaged store @slow', () => {
 })
 
 describe('an empty founder beside a founder with a damaged store @slow', () => {
-  async function stopped(members: number): Promise<readonly [VirtualFleet, Machine, Machine, ...Machine[]]> {
-    const fleet = await VirtualFleet.start({ members, durable: true, join: { joinTimeoutMs: 20_000 } })
+  it('names the damage, and joins at its next start once the other founders run', async () => {
+    await using fleet = await VirtualFleet.start({ members: 5, durable: true })
     const [empty, damaged, ...others] = fleet.machines as [Machine, Machine, ...Machine[]]
     await fleet.until((empty.coord as Coord).create('/kept'))
     await fleet.advance(1000)
     for (const machine of fleet.machines) fleet.crash(machine)
     empty.disk.wipe()
     damaged.disk.flipBit(0.5)
-    return [fleet, empty, damaged, ...others]
-  }
-
-  it('joins the ensemble of the founders that start later', async () => {
-    const [started, empty, damaged, ...others] = await stopped(5)
-    await using fleet = started
-    const early = Promise.all([empty, damaged].map((machine) => fleet.startMember(machine)))
-    const late = fleet.sleep(3000).then(() => Promise.all(others.map((machine) => fleet.startMember(machine))))
-    const [coords] = await fleet.until(Promise.all([early, late]))
-    for (const coord of coords) assert.ok(await fleet.until(coord.exists('/kept')))
-  })
-
-  it('names that founder if no ensemble exists, and bootstraps one once the store is moved aside', async () => {
-    const [started, , damaged, ...others] = await stopped(3)
-    await using fleet = started
-    for (const { disk } of others) disk.wipe()
-    const outcomes = fleet.machines.map((machine) =>
-      assert.rejects(fleet.startMember(machine), {
-        code: 'COORD_TIMEOUT',
-        message: machine === damaged ? /damaged/ : new RegExp(`founder at ${damaged.address} .* store is damaged`),
-      }),
-    )
-    await fleet.until(Promise.all(outcomes))
-    for (const machine of fleet.machines) fleet.crash(machine)
-    damaged.disk.wipe()
-    await fleet.until(Promise.all(fleet.machines.map((machine) => fleet.startMember(machine))))
+    const repaired = fleet.startMember(damaged)
+    const message = new RegExp(`${damaged.address} has a damaged store`)
+    await fleet.until(assert.rejects(fleet.startMember(empty), { code: 'COORD_FOUNDERS_DIFFER', message }))
+    fleet.crash(empty)
+    await fleet.until(Promise.all([repaired, ...others.map((machine) => fleet.startMember(machine))]))
+    const coord = await fleet.until(fleet.startMember(empty))
+    assert.ok(await fleet.until(coord.exists('/kept')))
   })
 })
 

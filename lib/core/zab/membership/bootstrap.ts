@@ -119,8 +119,7 @@ function query(zab: Zab): void {
     if (restores !== undefined) restoring.push([address, restores])
     if (address === zab.self.address) members.push(zab.self)
     if (link?.presence === undefined || !isBlank(link.presence)) continue
-    // A founder with a damaged store announces no list. It may belong to an ensemble that has not been reached yet.
-    if (link.presence.founders.length === 0 || !isSameList(zab, link)) return
+    if (!isSameList(zab, link)) return
     members.push(link.peer)
     areOthersBlank &&= link.presence.state === 'blank'
     epoch = Math.max(epoch, link.presence.acceptedEpoch)
@@ -205,7 +204,9 @@ function isSameList(zab: Zab, link: Link): boolean {
   const isChanged = !areSameFounders(founders, zab.options.founders)
   const hint = isChanged
     ? `${zab.self.address} began bootstrapping the ensemble with this peer list and was then restarted with a different list: restart it with the original list, or empty its store`
-    : 'start every founder with the same peers'
+    : theirs.length === 0
+      ? `${link.peer.address} has a damaged store or was started without peers: repair it as its own error says, and start this process again`
+      : 'start every founder with the same peers'
   const reason = `${zab.self.address} lists [${founders.join(', ')}], ${link.peer.address} lists [${theirs.join(', ')}]: ${hint}`
   zab.outputs.push({ type: 'refused', code: 'COORD_FOUNDERS_DIFFER', reason })
   return false
