@@ -145,6 +145,27 @@ describe('the progress reports of concurrent jobs', () => {
     ensemble.heal()
   })
 
+  for (const sinceMs of [100, 3000, 7000])
+    it(`fail no later than a plain write, behind a batch that is sent ${sinceMs} ms into an outage`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, valueEncoding: 'json', sessionTimeoutMs: 60_000 })
+      const [coord] = ensemble.coords
+      const mails = coord.jobs<number>('mails')
+      const runs: JobRun[] = []
+      const send = (_: number, run: JobRun): Promise<void> => ensemble.sleep(runs.push(run) * 50_000)
+      await ensemble.until(mails.work(send))
+      await ensemble.until(mails.submit(1))
+      await ensemble.advance(500)
+      ensemble.partition([coord], ensemble.coords.slice(1))
+      await ensemble.advance(sinceMs)
+      const batch = codeOf(mails.submit(2))
+      await ensemble.advance(100)
+      const failedAt = (call: Promise<unknown>): Promise<number> => assert.rejects(call).then(() => ensemble.now)
+      const calls = [failedAt((runs[0] as JobRun).report(1)), failedAt(coord.setData('/', 1)), batch] as const
+      const [report, write] = await ensemble.until(Promise.all(calls))
+      assert.ok(report <= write, `the report failed ${report - write} ms later`)
+      ensemble.heal()
+    })
+
   it('are rejected one by one for a quota, an ACL, their size or a lost assignment', async () => {
     await using ensemble = await start()
     const [coord] = ensemble.coords
