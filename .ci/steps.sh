@@ -68,7 +68,7 @@ steps_of() {
         --skip container-networks --skip certificate-checks
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
         stores-of-releases /upgrade.test crash-handlers normal-exits
-      real_time npm run test:package -- first-steps doc-examples
+      real_time npm run test:package -- first-steps doc-examples package/types/
       real_time npm start
       ;;
     comparison)

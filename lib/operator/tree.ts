@@ -70,11 +70,8 @@ async function writerOf(operating: Operating, path: string, zxid: bigint): Promi
 }
 
 /** Reads a page of children through a client. */
-export async function childrenAt(
-  reads: TreeReads,
-  path: string,
-  { after, limit = childrenDefault, withHeads = false }: ChildrenPart = {},
-): Promise<ChildList> {
+export async function childrenAt(reads: TreeReads, path: string, part: ChildrenPart = {}): Promise<ChildList> {
+  const { after, limit = childrenDefault, withHeads = false } = part
   const { children: names, stat } = await reads.getChildren(path, { after, limit })
   const children = names.map(async (name): Promise<readonly ChildView[]> => {
     // The child may have been deleted since it was listed.
@@ -90,11 +87,8 @@ export async function childrenAt(
 }
 
 /** Reads a page of children from the member's own replica, which needs no promise per child. */
-export async function localChildrenAt(
-  operating: Operating,
-  path: string,
-  { after, limit = childrenDefault, withHeads = false }: ChildrenPart = {},
-): Promise<ChildList> {
+export async function localChildrenAt(operating: Operating, path: string, part: ChildrenPart = {}): Promise<ChildList> {
+  const { after, limit = childrenDefault, withHeads = false } = part
   const { children: names, stat } = await localContext(operating).session.getChildren(path, { after, limit })
   const children: ChildView[] = []
   await inSlices(operating.clock, names, (name) => {
