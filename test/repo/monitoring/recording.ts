@@ -24,7 +24,7 @@ export class Recording implements AsyncDisposable {
   readonly fleet: VirtualFleet
   /** The samples of each series, by its name and labels. */
   readonly #series = new Map<string, string[]>()
-  readonly #registries = new Map<Machine, Registry>()
+  readonly #registries = new Map<Machine, { readonly registry: Registry; readonly process: Machine['process'] }>()
   #count = 0
 
   private constructor(fleet: VirtualFleet) {
@@ -97,14 +97,14 @@ export class Recording implements AsyncDisposable {
   #observe(machine: Machine): void {
     const registry = new Registry()
     if (machine.coord !== undefined) observe(machine.coord, registry)
-    this.#registries.set(machine, registry)
+    this.#registries.set(machine, { registry, process: machine.process })
   }
 
   async #scrape(): Promise<void> {
     const seen = new Set<string>()
-    for (const [machine, registry] of this.#registries) {
-      // A stalled process does not respond to the scrape, so Prometheus marks its series as stale.
-      if (!machine.isUp || machine.process.isPaused) continue
+    for (const [machine, { registry, process }] of this.#registries) {
+      // A process that has ended or stalled does not respond to the scrape, so Prometheus marks its series as stale.
+      if (!machine.isUp || machine.process !== process || process.isPaused) continue
       const sampled = (await registry.getMetricsAsJSON()) as unknown as Sampled[]
       for (const { name, values } of sampled) {
         if (!asked.has(name)) continue
