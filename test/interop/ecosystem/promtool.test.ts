@@ -10,10 +10,11 @@ const folder = 'examples/monitoring'
 
 interface Dashboard {
   readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[]
+  readonly annotations: { readonly list: readonly { readonly expr: string }[] }
 }
 
-const expressionsOf = (dashboard: Dashboard): string[] =>
-  dashboard.panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))
+const expressionsOf = ({ panels, annotations }: Dashboard): string[] =>
+  [...panels.flatMap(({ targets }) => targets), ...annotations.list].map(({ expr }) => expr)
 
 function promtool(context: Mocha.Context, ...options: string[]): void {
   requireProgram(context, 'promtool', 'prometheus')
@@ -34,7 +35,8 @@ describe('the monitoring example', () => {
       // Substitute Grafana's variables.
       expr: expr.replaceAll('$__rate_interval', '1m').replaceAll('$member', '.*'),
     }))
-    assert.ok(rules.length >= metrics.length - 2)
+    const unused = metrics.map(({ name }) => name).filter((name) => !rules.some(({ expr }) => expr.includes(name)))
+    assert.deepEqual(unused, [])
     using scratch = new TempFolder()
     const file = scratch.at('rules.json')
     writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }))
