@@ -191,7 +191,6 @@ describe('an ensemble behind haproxy in TCP mode', () => {
       listen: { port: inner },
       storage: 'memory',
       advertise: peers[0],
-      peers,
       secret,
     })
     await using other = await joinEnsemble({ name: 'b', listen: { port: 0 }, storage: 'memory', peers, secret })
