@@ -60,11 +60,29 @@ describe('the estimated heap is close to the real one', () => {
           await ensemble.until(Promise.all(Array.from({ length: 100 }, () => addOne(`entry-${next++}`))))
         await ensemble.advance(120_000)
         const { heap } = await memoryHeld()
-        return { real: heap * 2 ** 20, estimated: estimateSize((ensemble.members()[0] as Member).state).heap }
+        // Nothing lists these nodes, so no names are cached.
+        const { heap: estimated, names = 0 } = estimateSize((ensemble.members()[0] as Member).state)
+        return { real: heap * 2 ** 20, estimated: estimated - names }
       }
       const [before, after] = [await addMany(), await addMany()]
       const real = Math.round((after.real - before.real) / count)
       const estimated = Math.round((after.estimated - before.estimated) / count)
       assert.ok(estimated > 0.9 * real && estimated < 1.25 * real, `${real} bytes count as ${estimated}`)
     })
+
+  it('for the names that listings cache', async () => {
+    await using ensemble = await TestEnsemble.create<1, unknown>({ size: 1 }, { limits: smallBuffers })
+    const coord = ensemble.coords[0] as Coord
+    const count = 200_000
+    for (let next = 0; next < count; ) {
+      const creates = Array.from({ length: 100 }, () => ({ type: 'create', path: `/entry-${next++}` }) as const)
+      await ensemble.until(coord.multi(creates))
+    }
+    await ensemble.advance(120_000)
+    const before = await memoryHeld()
+    for (let listing = 0; listing < 3; listing++) await ensemble.until(coord.getChildren('/', { limit: 10 }))
+    const real = Math.round((((await memoryHeld()).heap - before.heap) * 2 ** 20) / count)
+    const estimated = Math.round((estimateSize((ensemble.members()[0] as Member).state).names ?? 0) / count)
+    assert.ok(estimated > 0.9 * real && estimated < 1.25 * real, `${real} bytes count as ${estimated}`)
+  })
 })

@@ -77,17 +77,15 @@ describe('recipe scalability', () => {
     await coord.create('/folder')
     await Promise.all(Array.from({ length: 60 }, (_, index) => coord.create(`/folder/${index}`, Uint8Array.of(1))))
     const { session } = coord.recipeContext()
-    const original = session.getData.bind(session)
     let [now, most] = [0, 0]
-    session.getData = (async (...given: Parameters<typeof original>) => {
-      now += 1
+    const counted = <T>(nodes: number, read: Promise<T>): Promise<T> => {
+      now += nodes
       most = Math.max(most, now)
-      try {
-        return await original(...given)
-      } finally {
-        now -= 1
-      }
-    }) as typeof session.getData
+      return read.finally(() => (now -= nodes))
+    }
+    const [getData, getNodes] = [session.getData.bind(session), session.getNodes.bind(session)]
+    session.getData = ((...given: Parameters<typeof getData>) => counted(1, getData(...given))) as typeof getData
+    session.getNodes = (path, names) => counted(names.length, getNodes(path, names))
     const views = await Promise.all(Array.from({ length: 50 }, () => coord.treeCache('/folder')))
     assert.deepEqual([...new Set(views.map(({ size }) => size))], [60])
     // At most ten caches load at a time.
