@@ -145,6 +145,11 @@ describe('an interrupted call keeps its promises', () => {
       ),
     )
 
+  // The window between a grant and its delivery is one ordinary microtask.
+  test('@sample at each step, remote: rateLimit.take, abort', 'remote', situations['rateLimit.take']!, (cases) =>
+    cases.filter(({ name }) => name === 'abort'),
+  )
+
   it('@sample except as the manual says', () => {
     for (const [place, sentence] of Object.values(exceptions)) {
       const file = place.endsWith('.ts') ? place : `docs/guides/${place}.md`
