@@ -35,7 +35,7 @@ export function localContext(operating: Operating, root = ''): RecipeContext {
     random: () => entropy.random(),
     uniqueName: () => uniqueName(entropy),
     onState: () => () => {},
-    finishing: { hasBegun: false, onBegin: () => () => {} },
+    finishing: { hasBegun: false, isEnding: false, onBegin: () => () => {} },
     own: () => () => {},
   }
 }

@@ -40,6 +40,11 @@ export function requireAcceptingWork(context: RecipeContext): void {
   if (isClosed(consumerContextOf(context))) throw new CoordError('COORD_CLOSED')
 }
 
+/** Throws `COORD_CLOSED` if the client's drain has no time left for another function under a lock. */
+export function requireTimeToWork({ finishing }: Pick<RecipeContext, 'finishing'>): void {
+  if (finishing.isEnding) throw new CoordError('COORD_CLOSED')
+}
+
 /**
  * Returns the client's current session. Throws `COORD_CLOSED` if the client is closed. The session itself may still be
  * alive in that case, because several clients can share one session.

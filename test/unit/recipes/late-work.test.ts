@@ -1,7 +1,8 @@
 /** A function can get its lock while the client is closing. The lock must then last until the function has settled. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { lock, withLock } from '../../../lib/recipes/index.ts'
+import { hasCode } from '../../../lib/base/errors.ts'
+import { lock, runOnce, withLock } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 
 describe('a function that begins under a lock while its client closes', () => {
@@ -46,5 +47,79 @@ describe('a function that begins under a lock while its client closes', () => {
     const next = other.withLock('/late', () => events.push('next holder'))
     await ensemble.until(Promise.all([slow, closed, late, next]))
     assert.deepEqual(events, ['stopped', 'next holder'])
+  })
+
+  it('does not overlap with the next holder if it belongs to an opened session', async () => {
+    const outcomes = new Set<string>()
+    for (let delayMs = 0; delayMs < 60; delayMs += 4) {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1, networkDelayMs: 5 })
+      const [closing, holder, other] = ensemble.coords
+      const session = await ensemble.until(closing.openSession())
+      const held = await ensemble.until(holder.lock('/late'))
+      const events: string[] = []
+      const late = withLock(session, '/late', () => ensemble.sleep(200).then(() => events.push('ended'))).catch(
+        (error: unknown) => events.push(hasCode(error, 'COORD_CLOSED') ? 'did not begin' : 'lost'),
+      )
+      await ensemble.advance(200)
+      const next = other.withLock('/late', () => events.push('next holder'))
+      const gate = new AbortController()
+      const first = closing.withLock('/first', () => once(gate.signal, 'abort'))
+      await ensemble.advance(200)
+      const closed = closing.close()
+      void held.release()
+      await ensemble.advance(delayMs)
+      gate.abort()
+      await ensemble.until(Promise.all([first, closed, late, next]))
+      outcomes.add(events.includes('did not begin') ? 'did not begin' : events.join(', '))
+    }
+    assert.deepEqual([...outcomes], ['did not begin', 'ended, next holder'])
+  })
+})
+
+describe('a steady stream of functions under locks while their client closes', () => {
+  for (const owner of ['client', 'namespace', 'session'])
+    for (const [name, call] of Object.entries({ withLock, runOnce }))
+      it(`ends soon after the signals have aborted, and no function outlasts the client: ${name}, ${owner}`, async () => {
+        await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+        const [coord] = ensemble.coords
+        const others = { namespace: coord.namespace('/app'), session: await ensemble.until(coord.openSession()) }
+        const client = owner === 'client' ? coord : others[owner as keyof typeof others]
+        let running = 0
+        let interrupted = 0
+        const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+          running += 1
+          await ensemble.sleep(30)
+          running -= 1
+          if (signal.aborted) interrupted += 1
+        }
+        const loops = [0, 1, 2, 3].map(async (loop) => {
+          await ensemble.sleep(1 + 7 * loop)
+          for (let count = 0; ; count++) {
+            const key = `${name === 'withLock' ? '/' : ''}key-${loop}-${count}`
+            const error = await (call as typeof withLock)(client, key, work).catch((error: unknown) => error)
+            if (hasCode(error, 'COORD_CLOSED')) return
+          }
+        })
+        await ensemble.advance(50)
+        const runningAtEnd = await ensemble.until(coord.close().then(() => running))
+        await ensemble.until(Promise.all(loops))
+        // An interrupted function of `runOnce` is not recorded, so it runs again.
+        assert.ok(interrupted <= 2 * loops.length, `${interrupted} functions were interrupted`)
+        assert.equal(runningAtEnd, 0)
+      })
+
+  it('still lets a function that is told to stop take a lock for its cleanup', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const [coord] = ensemble.coords
+    const app = coord.namespace('/app')
+    const quick = app.withLock('/quick', ({ signal }) => once(signal, 'abort'))
+    const slow = coord.withLock('/slow', async ({ signal }) => {
+      await once(signal, 'abort')
+      await ensemble.sleep(100)
+      return app.withLock('/cleanup', () => 'cleaned up')
+    })
+    await ensemble.advance(100)
+    const [result] = await ensemble.until(Promise.all([slow, quick, coord.close()]))
+    assert.equal(result, 'cleaned up')
   })
 })
