@@ -17,7 +17,7 @@ describe('a function that begins under a lock while its client closes', () => {
         const first = withLock(client, '/first', async () => {
           await ensemble.sleep(200)
           void (async () => {
-            for (let count = 0; count < microtasks; count++) await undefined
+            for (let count = 0; count < microtasks; count++) await Promise.resolve()
             // This is what `withLock` does once its lock is confirmed.
             if (!late.held) outcomes.add('did not begin')
             else await late.whileWorking(() => ensemble.sleep(100).then(() => outcomes.add(`held: ${late.held}`)))
