@@ -67,7 +67,7 @@ steps_of() {
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
         --skip container-networks --skip certificate-checks
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
-        stores-of-releases /upgrade.test crash-handlers normal-exits
+        stores-of-releases /upgrade.test crash-handlers normal-exits deployments/closing.test
       real_time npm run test:package -- first-steps doc-examples package/types/
       real_time npm start
       ;;

@@ -58,9 +58,8 @@ export class ReceiptWatch {
   }
 
   stop(): void {
-    const { clock } = this.#context
-    // The removal never rejects.
-    void this.#read.then(() => stopWatching({ session: this.#session, clock }, this.#listener))
+    // The removal never rejects. It uses the current session, which inherits the watches of a lost one.
+    void this.#read.then(() => stopWatching(this.#context, this.#listener))
   }
 }
 
