@@ -32,7 +32,8 @@ describe('a worker pool @slow', () => {
       await ensemble.until(c.workers('/resize').submit('endless'))
       await ensemble.advance(100)
       await ensemble.until(remove(c))
-      await ensemble.advance(1000)
+      // The old inbox remains during the task's random backoff of up to 1.25 s. The worker registers 100 ms later.
+      await ensemble.advance(1351)
       if (what !== "the master election's nodes") assert.equal(stopped.length, 1)
       const { workers } = await ensemble.until(c.workers('/resize').status())
       assert.equal(workers.length, 2)
