@@ -7,7 +7,7 @@ process.on('message', (start) => void serve(start))
 
 async function serve({ port, peers, gatewayPort }) {
   const coord = await joinEnsemble({ listen: { port }, storage: 'memory', peers })
-  // Match the maximum session timeout of the ZooKeeper servers in these tests.
-  await serveZooKeeper(coord, { port: gatewayPort, sessionTimeoutMaxMs: 10_000 })
+  // Match the maximum session timeout of the ZooKeeper servers in these tests. Patroni runs under another account.
+  await serveZooKeeper(coord, { port: gatewayPort, sessionTimeoutMaxMs: 10_000, allowAnyone: true })
   process.send('serves')
 }
