@@ -48,8 +48,8 @@ describe('a session that is lost while calls are queued', () => {
         })
         const { client, process } = fleet.connect({ sessionTimeoutMs })
         await fleet.until(client.exists('/c'))
-        // Jobs are submitted in batches of 100.
-        const all = Promise.allSettled(Array.from({ length: 150 }, (_, index) => call(client, index)))
+        // Jobs are submitted in batches of 250.
+        const all = Promise.allSettled(Array.from({ length: 300 }, (_, index) => call(client, index)))
         await fleet.advance(losesReplies ? 5 : 45)
         process.pause(2 * sessionTimeoutMs)
         if (losesReplies) fleet.cut({ process })
