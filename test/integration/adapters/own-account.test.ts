@@ -200,13 +200,22 @@ describe('a listener without credentials', () => {
     assert.equal(fs.statSync(file).mode & 0o777, 0o400)
   })
 
+  it('names the flag that Deno needs to check accounts', async () => {
+    Reflect.set(globalThis, 'Deno', { permissions: { querySync: () => ({ state: 'prompt' }) } })
+    using _ = { [Symbol.dispose]: () => void Reflect.deleteProperty(globalThis, 'Deno') }
+    await assert.rejects(serveClients(coord, { port: 0 }), { message: /run Deno with --allow-all, or pass/ })
+  })
+
   it('fails at its start if it cannot check accounts', async () => {
+    await using founder = await joinEnsemble({ storage: 'memory', listen: { port: 0 } })
+    const peers = [founder.member.address]
     using _ = failing(fs, 'openSync', 'ERR_ACCESS_DENIED', '/proc/self/net/tcp')
     for (const start of [
       () => serveClients(coord, { port: 0 }),
       () => serveZooKeeper(coord, { port: 0 }),
       () => serveZooKeeper(coord, { port: 0, allowAnyone: true, admin: { port: 0 } }),
       () => joinEnsemble({ storage: 'memory', listen: { port: 0 } }),
+      () => joinEnsemble({ transport: webSocketTransport({}), role: 'observer', peers, joinTimeoutMs: 2000 }),
     ])
       await assert.rejects(start(), { code: 'COORD_SYSTEM_ERROR', message: /cannot read \/proc\/self\/net\/tcp/ })
     const { port } = await serveZooKeeper(coord, { port: 0, allowAnyone: true })
