@@ -60,6 +60,15 @@ describe('the Socket.IO adapter in everyday use', () => {
     assert.deepEqual(fleet.clients[1].received, ['last'])
   })
 
+  test('lets coord.close() end although another server never answers a request', async (fleet) => {
+    const { io, coord } = fleet.servers[0]
+    fleet.servers[1].io.on('who', () => {})
+    await fleet.settle(io.close())
+    const requested = io.serverSideEmitWithAck('who').catch(() => {})
+    await fleet.settle(Promise.all([coord.close(), requested]))
+    assert.equal(coord.state, 'closed')
+  })
+
   test('flushes all namespaces of an emitter, and waits for its replies only once it has a listener', async (fleet) => {
     const { io } = fleet.servers[0]
     for (const server of fleet.servers) server.io.on('who', (answer) => answer('server'))
