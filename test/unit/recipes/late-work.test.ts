@@ -49,6 +49,29 @@ describe('a function that begins under a lock while its client closes', () => {
     assert.deepEqual(events, ['stopped', 'next holder'])
   })
 
+  for (const owner of ['client', 'namespace', 'session'])
+    it(`is told to stop on time, although another function ignores its signal: ${owner}`, async () => {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
+      const [closing, other] = ensemble.coords
+      await ensemble.until(closing.create('/app'))
+      const others = { namespace: closing.namespace('/app'), session: await ensemble.until(closing.openSession()) }
+      const client = owner === 'client' ? closing : others[owner as keyof typeof others]
+      const events: string[] = []
+      void closing.withLock('/slow', () => new Promise(() => {}))
+      await ensemble.advance(100)
+      const closed = closing.close()
+      await ensemble.advance(100)
+      const late = withLock(client, owner === 'namespace' ? '/late' : '/app/late', async ({ signal }) => {
+        await once(signal, 'abort')
+        await ensemble.sleep(500)
+        events.push('stopped')
+      })
+      await ensemble.advance(200)
+      const next = other.withLock('/app/late', () => events.push('next holder'))
+      await ensemble.until(Promise.all([closed, late, next]))
+      assert.deepEqual(events, ['stopped', 'next holder'])
+    })
+
   it('does not overlap with the next holder if it belongs to an opened session', async () => {
     const outcomes = new Set<string>()
     for (let delayMs = 0; delayMs < 60; delayMs += 4) {
