@@ -97,6 +97,19 @@ describe('a function that begins under a lock while its client closes', () => {
     }
     assert.deepEqual([...outcomes], ['did not begin', 'ended, next holder'])
   })
+
+  it('keeps the lock if its opened session is closed during the drain of the client', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const [coord] = ensemble.coords
+    const session = await ensemble.until(coord.openSession())
+    const first = coord.withLock('/first', () => ensemble.sleep(2000))
+    await ensemble.advance(100)
+    const closed = coord.close({ timeoutMs: 20_000 })
+    const late = withLock(session, '/late', (held) => ensemble.sleep(500).then(() => held.held))
+    await ensemble.advance(100)
+    const [wasHeld] = await ensemble.until(Promise.all([late, session.close(), first, closed]))
+    assert.equal(wasHeld, true)
+  })
 })
 
 describe('a steady stream of functions under locks while their client closes', () => {
