@@ -43,6 +43,28 @@ describe('a lock that is shared with another library', () => {
       for (const shared of [false, true]) assert.deepEqual(await overlaps(peer, shared), [false, false])
     })
 
+    it(`excludes ${name} on a new path, whose first lock needs no listing`, async () => {
+      await using peer = start(port)
+      for (const isOursFirst of [true, false]) {
+        for (const order of [1, 2, 3]) await coord.withLock(`/orders/${isOursFirst}-${order}`, () => {})
+        await coord.create(path, undefined, { parents: true })
+        if (!isOursFirst) await peer.send('acquire')
+        const ours = await coord.tryLock(path)
+        assert.equal(ours !== undefined, isOursFirst)
+        if (isOursFirst) assert.equal(await peer.send('try'), false)
+        await (ours?.release() ?? peer.send('release'))
+        await coord.delete(path)
+      }
+    })
+
+    it(`grants no lease of a semaphore while ${name} holds a lock on its path`, async () => {
+      await using peer = start(port)
+      await peer.send('acquire')
+      await assert.rejects(coord.semaphore(path, 2).acquire(), { code: 'COORD_BAD_ARGUMENTS' })
+      await peer.send('release')
+      await (await coord.semaphore(path, 2).acquire()).release()
+    })
+
     it(`loses none of 200 increments with ${name}`, async () => {
       await using peer = start(port)
       const add = async (): Promise<void> => {
