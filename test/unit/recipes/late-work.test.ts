@@ -72,6 +72,31 @@ describe('a function that begins under a lock while its client closes', () => {
       assert.deepEqual(events, ['stopped', 'next holder'])
     })
 
+  it('does not overlap with the next holder if it begins after the signals have aborted', async () => {
+    const outcomes = new Set<string>()
+    for (let delayMs = 1010; delayMs < 1750; delayMs += 70) {
+      await using ensemble = await createTestEnsemble({ size: 3, seed: 1 })
+      const [closing, other] = ensemble.coords
+      const events: string[] = []
+      void closing.withLock('/slow', () => new Promise(() => {})).catch(() => {})
+      await ensemble.advance(100)
+      const closed = closing.close()
+      await ensemble.advance(delayMs)
+      const late = closing
+        .withLock('/late', async ({ signal }) => {
+          await once(signal, 'abort')
+          await ensemble.sleep(300)
+          events.push('stopped')
+        })
+        .catch((error) => events.push(error.code))
+      await ensemble.advance(10)
+      const next = other.withLock('/late', () => events.push('next holder'))
+      await ensemble.until(Promise.all([closed, late, next]))
+      outcomes.add(events.join(', '))
+    }
+    assert.deepEqual([...outcomes], ['stopped, next holder', 'COORD_CLOSED, next holder'])
+  })
+
   it('does not overlap with the next holder if it belongs to an opened session', async () => {
     const outcomes = new Set<string>()
     for (let delayMs = 0; delayMs < 60; delayMs += 4) {
