@@ -1,6 +1,8 @@
 /** The retries of steps while the only member closes. Without a store, no other process could continue their jobs. */
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TurnBudget } from '../../../../lib/api/events/turn-budget.ts'
 import { joinEnsemble } from '../../../../lib/index.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
 
@@ -52,7 +54,7 @@ describe('closing the only member, which has no storage @slow', () => {
     assert.deepEqual((await closeDuringWorkflow(3, 0)).steps, [])
   })
 
-  it('finishes the workflow in any turn after a failure without a backoff', async () => {
+  async function closeInEveryTurn() {
     for (let turns = 0; turns < 12; turns++) {
       const coord = await joinEnsemble({ valueEncoding: 'json' })
       const jobs = coord.jobs('orders')
@@ -71,5 +73,12 @@ describe('closing the only member, which has no storage @slow', () => {
       await Promise.all([submitted, coord.close({ timeoutMs: 60_000 })])
       assert.deepEqual(steps, ['book', 'book', 'mail'], `after ${turns} turns`)
     }
+  }
+
+  it('finishes the workflow in any turn after a failure without a backoff', closeInEveryTurn)
+
+  it('finishes that workflow too if the event loop is busy, so that the worker yields before it begins a run', async () => {
+    const yielding = mock.method(TurnBudget.prototype, 'yieldIfNeeded', () => nextTurn())
+    await closeInEveryTurn().finally(() => yielding.mock.restore())
   })
 })
