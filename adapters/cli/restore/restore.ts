@@ -30,7 +30,8 @@ const blockers: Readonly<Record<Blocker, string>> = {
 }
 
 const remarks: Readonly<Record<Remark, string>> = {
-  newer: 'will not be rewound, because the target has made progress since the backup: to get the earlier state, restore to another path',
+  newer:
+    'will not be rewound, because the target has made progress since the backup: to get the earlier state, restore to another path',
   ids: 'may issue the ids since the backup again: raise the value with `set` before the service resumes',
   ttl: 'will start the TTL again, even if it has run out since the backup',
   mode: "will keep the target's mode, because a node with children cannot be replaced",
