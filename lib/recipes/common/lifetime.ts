@@ -42,7 +42,11 @@ export function requireAcceptingWork(context: RecipeContext): void {
 
 /** Throws `COORD_CLOSED` if the client's drain has no time left for another function under a lock. */
 export function requireTimeToWork({ finishing }: Pick<RecipeContext, 'finishing'>): void {
-  if (finishing.isEnding) throw new CoordError('COORD_CLOSED')
+  if (finishing.isEnding)
+    throw new CoordError(
+      'COORD_CLOSED',
+      'close() has no time left for another function under a lock: take the lock earlier, or pass a longer timeoutMs to close()',
+    )
 }
 
 /**

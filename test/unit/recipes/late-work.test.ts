@@ -97,6 +97,19 @@ describe('a function that begins under a lock while its client closes', () => {
     assert.deepEqual([...outcomes], ['stopped, next holder', 'COORD_CLOSED, next holder'])
   })
 
+  it('is rejected with the remedy once no time is left for a cleanup', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const [coord] = ensemble.coords
+    void coord.withLock('/slow', () => new Promise(() => {})).catch(() => {})
+    await ensemble.advance(100)
+    const closed = coord.close()
+    await ensemble.advance(1500)
+    const expected = { code: 'COORD_CLOSED', message: /take the lock earlier, or pass a longer timeoutMs to close\(\)/ }
+    await ensemble.until(assert.rejects(withLock(coord, '/late', assert.fail), expected))
+    await ensemble.until(assert.rejects(runOnce(coord, '/once', assert.fail), expected))
+    await ensemble.until(closed)
+  })
+
   it('does not overlap with the next holder if it belongs to an opened session', async () => {
     const outcomes = new Set<string>()
     for (let delayMs = 0; delayMs < 60; delayMs += 4) {

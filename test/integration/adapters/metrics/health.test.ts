@@ -125,4 +125,9 @@ describe('the health probe handler', () => {
   it('throws if the argument was not returned by joinEnsemble', () => {
     assert.throws(() => health({} as never), /health\(\) expects the object returned by joinEnsemble/)
   })
+
+  it('names the method that a mock lacks', () => {
+    const mock = { state: 'connected', canStop: async () => true }
+    assert.throws(() => health(mock as never), { name: 'TypeError', message: /reserveStop/ })
+  })
 })
