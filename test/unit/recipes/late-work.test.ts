@@ -105,8 +105,9 @@ describe('a function that begins under a lock while its client closes', () => {
     const closed = coord.close()
     await ensemble.advance(1500)
     const expected = { code: 'COORD_CLOSED', message: /take the lock earlier, or pass a longer timeoutMs to close\(\)/ }
-    await ensemble.until(assert.rejects(withLock(coord, '/late', assert.fail), expected))
-    await ensemble.until(assert.rejects(runOnce(coord, '/once', assert.fail), expected))
+    const cleanUp = () => assert.fail('the function began')
+    await ensemble.until(assert.rejects(withLock(coord, '/late', cleanUp), expected))
+    await ensemble.until(assert.rejects(runOnce(coord, '/once', cleanUp), expected))
     await ensemble.until(closed)
   })
 
