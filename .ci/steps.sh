@@ -22,7 +22,7 @@ nightly_groups='other-libraries'
 gate_parts='gate-unit gate-simulation gate-processes'
 
 # The first seed of the full run. The nightly run draws a new one.
-release_seed=1450000
+release_seed=1500000
 
 tests='npx tsx test/run.ts'
 in_process="$tests --folder unit --folder behaviour"

@@ -44,13 +44,14 @@ export const releaseCommits: Readonly<Record<string, string>> = {
   '0.11.0': '94e270dd88b52402075aee50e0cfecbdbc388534',
   '0.12.0': '1cc9022b23a5088360e0658ac0895e29c46383cc',
   '0.13.0': '5f3250a18dabaa1a0cfcc33ae0b8ea867b75c2d7',
+  '0.14.0': '2ab3937efc6af6ef615fcc9897a59f1618fbe16b',
 }
 
 /** The version of every release, oldest first. */
 export const releases: readonly string[] = Object.keys(releaseCommits)
 
 /** The release that a running ensemble upgrades from, member by member. */
-export const lastRelease = '0.13.0'
+export const lastRelease = '0.14.0'
 
 /** Lists `first` and all later releases. */
 export function releasesSince(first: string): readonly string[] {
