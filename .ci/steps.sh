@@ -42,7 +42,7 @@ steps_of() {
       first npx tsx scripts/check-commits.ts
       first npm test
       simulated npm run test:slow -- --jobs 1
-      simulated env MEMBER=remote npm test -- --jobs 1 --skip recipes/
+      simulated env MEMBER=remote npm test -- --jobs 1 behaviour/semantics/ behaviour/api/
       ;;
     gate-simulation)
       # The full run covers everything that these steps skip.

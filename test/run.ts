@@ -3,7 +3,7 @@
  *
  *     npm test                                       unit, behaviour and repo, without the tests tagged @slow
  *     npm run test:slow                              only their tests that are tagged @slow
- *     npm run test:unit -- recipes/locks api/        only files that match a filter
+ *     npm run test:behaviour -- locks/ api/          only files that match a filter
  *     npm run test:interop -- --skip systems         all files but those that match
  *     npm test -- --grep 'fencing token'             only tests whose title matches
  *     npm test -- --seeded                           only files whose cases depend on START, SEEDS or CI_FULL
@@ -31,7 +31,7 @@ const folders: Readonly<Record<string, number>> = {
 
 /** The tests that take their ensemble from behaviour/modes/mode.ts. */
 const inEveryMode =
-  /^test\/(?:behaviour\/semantics|unit\/api|unit\/recipes)\/(?!.*zookeeper)|\/(?:schedule-clocks|deleted-at-random)\./
+  /^test\/behaviour\/(?!ensembles|modes|operator|remote-clients|sessions|.*zookeeper)|\/(?:schedule-clocks|deleted-at-random)\./
 
 const { values, positionals: filters } = commandLineOf(import.meta.filename, {
   folder: { type: 'string', multiple: true, default: Object.keys(folders) },

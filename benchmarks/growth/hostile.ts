@@ -1,7 +1,7 @@
 /** Scaling cases for the most expensive requests of a client that respects only the message size limit. */
 import type { CallResult } from '../../lib/ports/session-link.ts'
 import { valueToBytes } from '../../lib/remote/protocol/value-bytes.ts'
-import { HandClient } from '../../test/unit/remote/hand-client.ts'
+import { HandClient } from '../../test/behaviour/remote-clients/hand-client.ts'
 import type { Case } from './case.ts'
 
 async function greeted(coord: ConstructorParameters<typeof HandClient>[0]): Promise<HandClient> {

@@ -1,6 +1,6 @@
 /**
  * Takes the rules, exceptions and procedures of docs/guides/changing-your-application.md through a deploy and back. The
- * firing that an edit keeps needs a pause between the versions, so unit/recipes/schedules/edited-schedule.test.ts has it.
+ * firing that an edit keeps needs a pause between the versions, so behaviour/schedules/edited-schedule.test.ts has it.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

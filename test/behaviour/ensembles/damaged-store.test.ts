@@ -4,7 +4,7 @@ import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { followerOf, leaderFirst } from '../../support/coords.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 describe('recovery from a damaged store @slow', () => {
   for (const at of [0.05, 0.35, 0.65, 0.95]) {

@@ -5,7 +5,7 @@ import { logOutages } from '../../../lib/join/log-outages.ts'
 import { FirstContact } from '../../../lib/remote/client/first-contact.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const blamesSlowness = /^(?!.*no quorum).*slow/
 

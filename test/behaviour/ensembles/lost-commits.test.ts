@@ -5,7 +5,7 @@ import { joinEnsemble } from '../../../lib/index.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
 import { warningsOf } from '../../support/coords.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const coordOf = ({ coord }: Machine): Coord<unknown> => coord ?? assert.fail('the member has not started')
 

@@ -4,9 +4,9 @@ import { ignoring } from '../../../lib/base/errors.ts'
 import type { Client, JobRun } from '../../../lib/index.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
 import { advanceUntil } from '../../support/until.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
 import { overFrames } from '../modes/over-frames.ts'
 import { overThread } from '../modes/over-thread.ts'
+import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const ephemeral = { mode: 'ephemeral' } as const
 

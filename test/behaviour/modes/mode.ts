@@ -1,6 +1,6 @@
 /**
  * Selects the deployment mode for tests. Tests that create their ensembles through this module can run in every mode:
- * `MEMBER=remote npx mocha test/unit/recipes/locks/lock.test.ts`, or `MEMBER=thread`. By default, clients call the
+ * `MEMBER=remote npx mocha test/behaviour/locks/lock.test.ts`, or `MEMBER=thread`. By default, clients call the
  * member on their own event loop.
  */
 import { joinEnsemble as joinHere } from '../../../lib/index.ts'

@@ -8,7 +8,7 @@ import type { SessionId } from '../../../lib/core/tree/session-id.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { Threaded } from '../../unit/modes/thread/threaded.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const sessionTimeoutMs = 10_000
 const delayMs = { min: 1, max: 5 }

@@ -8,10 +8,10 @@ import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import type { JobRun } from '../../../lib/recipes/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
+import { followPlan, type Plan, planOf, queues } from '../../behaviour/steps/step-plans.ts'
 import { type Release, released, releasesSince } from '../../released/build.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { until } from '../../support/until.ts'
-import { followPlan, type Plan, planOf, queues } from '../../unit/recipes/jobs/step-plans.ts'
 
 const current: Release = { FileStorage, joinEnsemble }
 

@@ -4,8 +4,8 @@ import { setTimeout } from 'node:timers/promises'
 import { operatorPage, serveOperatorPage } from 'embedded-coord/adapters/operator'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { operatorCallOf } from '../../../lib/operator/index.ts'
+import { giveUp } from '../../behaviour/operator/many-jobs.ts'
 import { listenOn } from '../../support/loopback.ts'
-import { giveUp } from '../../unit/operator/many-jobs.ts'
 import { openShop } from './shop.ts'
 
 /** The first message that the process sends to its parent. */

@@ -1,6 +1,6 @@
 /**
  * Verifies each claim about BullMQ in docs/guides/from-redis.md against a real Redis server. This library's jobs are
- * tested in test/unit/recipes.
+ * tested in test/behaviour.
  */
 import assert from 'node:assert/strict'
 import { until } from '../../integration/sockets/fixture.ts'

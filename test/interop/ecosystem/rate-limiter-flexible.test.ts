@@ -1,6 +1,6 @@
 /**
  * Verifies each claim about rate-limiter-flexible in docs/guides/from-redis.md against a real Redis server. This
- * library's rate limits are tested in test/unit/recipes.
+ * library's rate limits are tested in test/behaviour.
  */
 import assert from 'node:assert/strict'
 import { retryAfterStall } from '../../support/stalls.ts'

@@ -1,6 +1,6 @@
 /**
  * Verifies each claim about redlock in docs/guides/from-redis.md against a real Redis server. This library's locks are
- * tested in test/unit/recipes.
+ * tested in test/behaviour.
  */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'

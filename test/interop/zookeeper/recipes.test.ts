@@ -1,6 +1,6 @@
 /** Runs the recipe tests on a three-server Apache ZooKeeper ensemble. */
 
-import { recipeCases } from '../../unit/recipes/cases/index.ts'
+import { recipeCases } from '../../behaviour/recipes/cases/index.ts'
 import { longSessionMs, startEnsemble, type ZooKeeperServer } from './server.ts'
 import { stagesOn } from './zookeeper-stage.ts'
 

@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connectZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import type { ValueEncoding, ValueOf } from '../../../lib/api/values/values.ts'
 import type { Client } from '../../../lib/coord/client.ts'
+import type { Clients, OpenStage, RealTimeOptions, Stage, StageOptions } from '../../behaviour/recipes/stage.ts'
 import { ZkClient } from '../../integration/adapters/zookeeper/zk-client.ts'
 import { FaultyProxy } from '../../support/faulty-proxy.ts'
-import type { Clients, OpenStage, RealTimeOptions, Stage, StageOptions } from '../../unit/recipes/stage.ts'
 import { longSessionMs, type ZooKeeperServer } from './server.ts'
 
 /** The timeout for expected events, generous enough for a busy machine. */

@@ -29,6 +29,7 @@ const tests = [
   ...[
     'integration/processes/sharing',
     'integration/processes/detected-crash',
+    'behaviour/modes/host-server',
     'unit/runtime/liveness/liveness-file',
     'unit/runtime/grace/system-holder-files',
   ].map((name) => `test/${name}.test.ts`),

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { observe } from 'embedded-coord/adapters/metrics'
 import { type MetricObjectWithValues, type MetricValue, Registry } from 'prom-client'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
+import { type FleetOptions, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 export const rulesFile = 'examples/monitoring/alert-rules.yaml'
 const intervalS = 15

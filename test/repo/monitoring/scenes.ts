@@ -2,7 +2,7 @@
 import type { Coord } from '../../../lib/coord/coord.ts'
 import { Operator } from '../../../lib/operator/index.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import type { FleetOptions } from '../../unit/remote/fleet.ts'
+import type { FleetOptions } from '../../behaviour/remote-clients/fleet.ts'
 import type { Recording } from './recording.ts'
 
 export interface Scene {

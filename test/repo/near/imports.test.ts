@@ -37,7 +37,7 @@ describe('test selection for a changed file', () => {
 
   it('includes tests that import an entry point by package name', () => {
     assert.ok(importers.get('lib/index.ts')?.includes('test/integration/deployments/shared-member.test.ts'))
-    assert.ok(new Map(nearest('lib/recipes/locks/lock.ts')).has('test/unit/recipes/locks/lock.test.ts'))
+    assert.ok(new Map(nearest('lib/recipes/locks/lock.ts')).has('test/behaviour/locks/lock.test.ts'))
   })
 
   it('excludes type-only importers, and includes a changed test file itself', () => {

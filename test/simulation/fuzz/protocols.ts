@@ -8,7 +8,7 @@ import { valueToBytes } from '../../../lib/remote/protocol/value-bytes.ts'
 import type { Grant } from '../../../lib/remote/server/grant.ts'
 import type { Random } from '../../../lib/testing/random.ts'
 import { encodeHandshake, type HandshakeFrame, protocolVersion } from '../../../lib/wire/handshake.ts'
-import { HandClient } from '../../unit/remote/hand-client.ts'
+import { HandClient } from '../../behaviour/remote-clients/hand-client.ts'
 import { damaged, mutated } from './mutations.ts'
 
 /** Advances the virtual clock, so that the members can run. */

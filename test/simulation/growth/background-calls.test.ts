@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type Client, type Coord, setWarningHandler } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 const outstandingCallsMax = 1100
 const count = 1500

@@ -3,7 +3,7 @@ import type { AnyValue } from '../../../lib/api/values/values.ts'
 import { type Client, OPEN_ACL } from '../../../lib/index.ts'
 import type { JobWorkOptions } from '../../../lib/recipes/index.ts'
 import { sleep } from '../../../lib/system/sleep.ts'
-import { aborted, type Work } from '../../unit/recipes/fixture.ts'
+import { aborted, type Work } from '../../behaviour/recipes/fixture.ts'
 
 export type Cycle = (client: Client, id: string) => Promise<unknown>
 type Abortable = { readonly signal: AbortSignal }

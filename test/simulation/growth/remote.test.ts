@@ -1,6 +1,6 @@
 /** A remote client applies flow control, however many calls the application makes. */
 import assert from 'node:assert/strict'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 const mebibyte = 2 ** 20
 

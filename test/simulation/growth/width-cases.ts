@@ -1,7 +1,7 @@
 /** Many waiters and many names cost no more than their number. Each scenario runs at two sizes, and its work is counted. */
 import assert from 'node:assert/strict'
 import { type Client, type Coord, type Lock, setWarningHandler } from '../../../lib/index.ts'
-import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
+import { type FleetOptions, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { WorkCounter } from './work-counter.ts'
 
 interface Scene {

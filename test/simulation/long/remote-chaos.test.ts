@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { chaos } from '../../behaviour/remote-clients/chaos.ts'
+import { remoteSwarm } from '../../behaviour/remote-clients/swarm.ts'
 import { firstSeed, seedsToRun } from '../../support/seeds.ts'
-import { chaos } from '../../unit/remote/chaos.ts'
-import { remoteSwarm } from '../../unit/remote/swarm.ts'
 
 describe('remote clients under simulated random faults', () => {
   for (const seed of seedsToRun(20, 100)) {

@@ -10,8 +10,14 @@ import type { Coord } from '../../../lib/coord/coord.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { HolderFiles } from '../../../lib/runtime/grace/holder-files.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { type FleetOptions, VirtualFleet } from '../../unit/remote/fleet.ts'
-import { endpoint, lockAndIsolate, options, runCopyElsewhere, takeOver } from '../../unit/remote/restarts.ts'
+import { type FleetOptions, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
+import {
+  endpoint,
+  lockAndIsolate,
+  options,
+  runCopyElsewhere,
+  takeOver,
+} from '../../behaviour/remote-clients/restarts.ts'
 
 const holderTimeoutMs = 1500
 

@@ -10,8 +10,8 @@ import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
 import { defaultLimits } from '../../../lib/runtime/limits.ts'
 import { Random } from '../../../lib/testing/random.ts'
+import { type RemoteProcess, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const window = { changes: 200, bytes: 256 * 1024 }
 const topics = ['/topics/a', '/topics/b', '/topics/a/message']

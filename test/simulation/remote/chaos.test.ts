@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
 import type { ItemFrame } from '../../../lib/remote/protocol/protocol.ts'
-import { chaos } from '../../unit/remote/chaos.ts'
-import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
+import { chaos } from '../../behaviour/remote-clients/chaos.ts'
+import { type RemoteProcess, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 describe('remote clients under simulated random faults', () => {
   it('never hold the same lock at once, and apply each write exactly once', async () => {

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import type { Lock } from '../../../lib/recipes/locks/held.ts'
+import { type RemoteProcess, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const sessionTimeoutMs = 20_000
 const seeds = seedsToRun(12)

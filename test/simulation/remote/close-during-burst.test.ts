@@ -1,7 +1,7 @@
 /** The default timeout of `close()` allows for the pacing of earlier writes, within a limit. */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/index.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 const value = new Uint8Array(30_000)
 const senders = ['leader', 'follower', 'distant client', 'client next to a member'] as const

@@ -11,9 +11,9 @@ import assert from 'node:assert/strict'
 import { Random } from '../../../lib/testing/random.ts'
 import type { DiskImage } from '../../../lib/testing/virtual-disk.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
+import { Contenders, type Locking } from '../../behaviour/remote-clients/contenders.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
 
 const timeoutMs = 4000
 const seeds = seedsToRun(2)

@@ -12,10 +12,10 @@ import { RemoteHost } from '../../../lib/remote/server/remote-host.ts'
 import type { VirtualProcess } from '../../../lib/testing/process.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
+import { Contenders, type Locking } from '../../behaviour/remote-clients/contenders.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
+import { VirtualHost } from '../../behaviour/remote-clients/virtual-host.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { Contenders, type Locking } from '../../unit/remote/contenders.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
-import { VirtualHost } from '../../unit/remote/virtual-host.ts'
 
 const timeoutMs = 4000
 const seeds = seedsToRun(2)

@@ -1,7 +1,7 @@
 /** Tests how a remote client behaves when its member, its connection or the client itself goes silent. */
 import assert from 'node:assert/strict'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 const delayMs = { min: 1, max: 5 }
 

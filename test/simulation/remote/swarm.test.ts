@@ -3,7 +3,7 @@
  * `WORKLOADS=queue,workers` selects workloads.
  */
 
+import { remoteSwarm } from '../../behaviour/remote-clients/swarm.ts'
 import { firstSeed } from '../../support/seeds.ts'
-import { remoteSwarm } from '../../unit/remote/swarm.ts'
 
 remoteSwarm(firstSeed(8), Number(process.env['SEEDS'] ?? 1))

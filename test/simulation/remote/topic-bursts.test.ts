@@ -1,7 +1,7 @@
 /** Subscribers whose streams stay pulled lose and reorder nothing when they move to another member. */
 import assert from 'node:assert/strict'
 import { Random } from '../../../lib/testing/random.ts'
-import { VirtualFleet } from '../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 
 const lengths = [8, 8, 8, 8, 100, 3000, 20_000, 140_000]
 const count = 300

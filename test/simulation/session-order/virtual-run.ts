@@ -2,7 +2,7 @@
 import type { Client } from '../../../lib/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import type { Machine } from '../../../lib/testing/world.ts'
-import { type RemoteProcess, VirtualFleet } from '../../unit/remote/fleet.ts'
+import { type RemoteProcess, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { type ClientRecord, decode, encode, type Run } from './records.ts'
 import { conclude, planOf, type Scenario, sessionTimeoutMsOf, Workload } from './workload.ts'
 

@@ -9,8 +9,8 @@ import type { Held, Lock } from '../../../lib/recipes/index.ts'
 import type { SubmittedTask } from '../../../lib/recipes/workers/workers.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { createTestEnsemble } from '../../behaviour/modes/mode.ts'
+import { aborted, pathsBelow } from '../../behaviour/recipes/fixture.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { aborted, pathsBelow } from '../../unit/recipes/fixture.ts'
 import { isExpected } from './workload.ts'
 
 const seeds = seedsToRun(2)

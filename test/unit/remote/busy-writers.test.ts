@@ -7,7 +7,7 @@ import type { Coord } from '../../../lib/index.ts'
 import { fullGrant } from '../../../lib/remote/server/grant.ts'
 import { RemoteHost } from '../../../lib/remote/server/remote-host.ts'
 import { World } from '../../../lib/testing/world.ts'
-import { HandClient } from './hand-client.ts'
+import { HandClient } from '../../behaviour/remote-clients/hand-client.ts'
 
 /** A slow disk keeps all of the writes in flight at the same time. */
 const syncMs = 1_000

@@ -1,6 +1,6 @@
 /**
  * Tests calling `serveClients({ server })` before `server.listen()`. The restart grace period itself is tested in
- * test/unit/remote/grace-period-restarts.test.ts.
+ * test/behaviour/remote-clients/grace-period-restarts.test.ts.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -4,9 +4,9 @@ import { type Coord, joinEnsemble } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
 import type { TestEnsemble } from 'embedded-coord/testing'
 import { AggregatorRegistry, Registry } from 'prom-client'
+import { openHooks } from '../../../behaviour/jobs/group-fixture.ts'
 import { leaderFirst } from '../../../support/coords.ts'
 import { until } from '../../../support/until.ts'
-import { openHooks } from '../../../unit/recipes/jobs/group-fixture.ts'
 import { scrape } from './scrape.ts'
 
 async function observed(ensemble: TestEnsemble, coord: Coord<unknown>): Promise<Registry> {

@@ -19,8 +19,8 @@ import type { History, JobsView, WorkList } from '../../../../adapters/operator/
 import { Operator } from '../../../../lib/operator/index.ts'
 import { SystemClock } from '../../../../lib/runtime/time/system-clock.ts'
 import { createTestEnsemble } from '../../../../lib/testing/index.ts'
+import { giveUp } from '../../../behaviour/operator/many-jobs.ts'
 import { listenOn } from '../../../support/loopback.ts'
-import { giveUp } from '../../../unit/operator/many-jobs.ts'
 import { rejectsWith, until } from '../../sockets/fixture.ts'
 
 interface Answer {

@@ -5,7 +5,7 @@ import { frame } from '../../../../adapters/zookeeper/framing.ts'
 import { exchanges } from '../../../../adapters/zookeeper/operations.ts'
 import { opcodes } from '../../../../adapters/zookeeper/protocol.ts'
 import { pathWatchRequest, requestHeader } from '../../../../adapters/zookeeper/records.ts'
-import { VirtualFleet } from '../../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../../behaviour/remote-clients/fleet.ts'
 import { hello, ping, VirtualClient } from './virtual-client.ts'
 
 const data = new Uint8Array(10_000)

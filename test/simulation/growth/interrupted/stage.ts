@@ -9,7 +9,7 @@ import { frameChannel } from '../../../../lib/remote/protocol/frame-channel.ts'
 import { VirtualProcess } from '../../../../lib/testing/process.ts'
 import { Random } from '../../../../lib/testing/random.ts'
 import type { Machine } from '../../../../lib/testing/world.ts'
-import { VirtualFleet } from '../../../unit/remote/fleet.ts'
+import { VirtualFleet } from '../../../behaviour/remote-clients/fleet.ts'
 
 export const modes = ['embedded', 'remote'] as const
 export type Mode = (typeof modes)[number]

@@ -1,0 +1,4 @@
+import { scheduleCases } from '../recipes/cases/schedule.ts'
+import { openVirtualStage } from '../recipes/virtual-stage.ts'
+
+scheduleCases(openVirtualStage)

@@ -1,0 +1,4 @@
+import { workersCases } from '../recipes/cases/workers.ts'
+import { openVirtualStage } from '../recipes/virtual-stage.ts'
+
+workersCases(openVirtualStage)

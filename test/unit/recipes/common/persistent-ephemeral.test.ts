@@ -1,4 +1,0 @@
-import { presenceCases } from '../cases/presence.ts'
-import { openVirtualStage } from '../virtual-stage.ts'
-
-presenceCases(openVirtualStage)

@@ -1,4 +1,0 @@
-import { scheduleCases } from '../cases/schedule.ts'
-import { openVirtualStage } from '../virtual-stage.ts'
-
-scheduleCases(openVirtualStage)

@@ -1,4 +1,0 @@
-import { workersCases } from '../cases/workers.ts'
-import { openVirtualStage } from '../virtual-stage.ts'
-
-workersCases(openVirtualStage)
