@@ -1,4 +1,5 @@
 /** `counter.add` has the same effects in the state machine as with compare-and-set. */
+
 import assert from 'node:assert/strict'
 import type { Coord, CoordError } from '../../../lib/index.ts'
 import { contextOf } from '../../../lib/recipes/common/target.ts'
@@ -6,6 +7,7 @@ import { belowRoot } from '../../../lib/runtime/sessions/client-root.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { bothPaths, usingPaths } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
@@ -239,9 +241,10 @@ describe('counter.add in the state machine', () => {
       assert.ok(total <= sums.length + unknown, `${total} applied, ${sums.length} confirmed, ${unknown} unknown`)
     })
 
-  for (const compatibleWith of [undefined, '0.13.0'])
-    it(`keeps a burst below the limit on outstanding calls at level ${compatibleWith ? 11 : 12} @slow`, async () => {
-      await using fleet = await VirtualFleet.start({ members: 1, join: { compatibleWith } })
+  for (const paths of bothPaths)
+    it(`keeps a burst below the limit on outstanding calls ${paths} @slow`, async () => {
+      using _ = usingPaths(paths)
+      await using fleet = await VirtualFleet.start({ members: 1 })
       const coord = fleet.machine.coord as Coord
       await fleet.until(coord.sync())
       const adds = Array.from({ length: 70_000 }, (_, at) => coord.counter(`/counters/${at % 100}`).add())

@@ -1,12 +1,16 @@
 /** What holds the feature level back. `deployments/rollback.test.ts` runs the previous release itself. */
+
 import assert from 'node:assert/strict'
+import { contractOf } from '../../../lib/core/contracts.ts'
 import { featureLevel } from '../../../lib/core/features.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
+import { contextOf } from '../../../lib/recipes/common/target.ts'
 import { Deployment } from '../../support/deployment.ts'
 import { Replicas } from '../../support/replicas.ts'
+import { replaced } from '../../support/system-faults.ts'
 
-const held = { compatibleWith: '0.13.0' } as const
-const earlier = 11
+const held = { compatibleWith: '0.14.0' } as const
+const earlier = 12
 
 function statusOf(deployment: Deployment) {
   const leader = deployment.world.machines.find(({ isUp, coord }) => isUp && coord?.member.role === 'leader')
@@ -32,7 +36,7 @@ describe('compatibleWith @slow', () => {
     await deployment.start('d', 'a b c', { ...held, role: 'observer' })
     await deployment.until(deployment.coord('d').create('/late'))
     const [warning = '', ...more] = deployment.warnings('COORD_WARN_FEATURE_LEVEL')
-    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.13\.0 needs a restore/)
+    assert.match(warning, /^d: compatibleWith has no effect.*a rollback to 0\.14\.0 needs a restore/)
     assert.deepEqual(more, [])
   })
 
@@ -69,13 +73,22 @@ describe('compatibleWith @slow', () => {
     assert.equal(coord.explain().featureLevel?.active, earlier)
   })
 
+  it('makes a member reject a command whose contract names a higher level', async () => {
+    const request = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true } as const
+    using _ = replaced(contractOf(request), 'levelOf', () => () => featureLevel)
+    await using holding = await joinEnsemble(held)
+    await assert.rejects(contextOf(holding).session.decide('/n', request), { code: 'COORD_UNIMPLEMENTED' })
+    await using current = await joinEnsemble()
+    assert.equal((await contextOf(current).session.decide('/n', request)).sum, '1')
+  })
+
   it('accepts only the releases that can join', async () => {
-    for (const compatibleWith of ['0.10.0', '0.13.0']) {
+    for (const compatibleWith of ['0.14.0']) {
       await using coord = await joinEnsemble({ compatibleWith })
       assert.equal(coord.explain().featureLevel?.active, earlier)
     }
-    const upgradeStep = /^TypeError: compatibleWith must be '0.13.0'.*restart all members with 0.13.0 and without/
-    for (const compatibleWith of ['0.9.0', '0.14.0', '0.13', '', 'constructor', 11 as never])
+    const upgradeStep = /^TypeError: compatibleWith must be '0.14.0'.*restart all members with 0.14.0 and without/
+    for (const compatibleWith of ['0.9.0', '0.13.0', '0.15.0', '0.14', '', 'constructor', 12 as never])
       await assert.rejects(joinEnsemble({ compatibleWith }), upgradeStep)
   })
 })

@@ -14,7 +14,7 @@ import { Deployment } from '../../support/deployment.ts'
 interface Setting {
   readonly tail?: number
   readonly checkpointEntries?: number
-  readonly compatibleWith?: '0.13.0'
+  readonly compatibleWith?: '0.14.0'
 }
 
 const abc = 'a b c'
@@ -139,7 +139,7 @@ describe('LG15: an old copy of a store @slow', () => {
     ['snapshot', 20],
   ] as const) {
     it(`cannot make a member discard writes by ${how}, with a lagging voter and at the previous feature level`, async () => {
-      const options = { compatibleWith: '0.13.0' } as const
+      const options = { compatibleWith: '0.14.0' } as const
       await takeCopy(3, { tail, ...options })
       await deployment.stop('c')
       await deployment.advance(4000)

@@ -1,8 +1,9 @@
-/** From feature level 12, the state machine chooses a consumer's item. */
+/** In an ensemble, the state machine chooses a consumer's item. */
+
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { canDecide } from '../../../lib/api/feature-level.ts'
 import { ignoring } from '../../../lib/base/errors.ts'
-import { hasLevel12 } from '../../../lib/core/features.ts'
 import { passedMax } from '../../../lib/core/queues/protocol.ts'
 import type { Client, Coord } from '../../../lib/index.ts'
 import { contextOf } from '../../../lib/recipes/common/target.ts'
@@ -10,14 +11,15 @@ import type { AuditRecord } from '../../../lib/runtime/sessions/audit-trail.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { withoutCommands } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permissions }]
 const claim = { of: 'claim', nonce: Uint8Array.of(49), hasMovedDue: false, passed: [] } as const
 
-async function start(compatibleWith?: string) {
-  const join = { valueEncoding: 'json', compatibleWith } as const
+async function start() {
+  const join = { valueEncoding: 'json' } as const
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 5, max: 5 }, join })
   const coord = fleet.machine.coord as Coord<number>
   const remotes = range(4).map(() => fleet.connect<number>({ valueEncoding: 'json' }))
@@ -42,7 +44,7 @@ async function start(compatibleWith?: string) {
 }
 
 describe('the claim operation', () => {
-  const test = testWith(() => start())
+  const test = testWith(start)
 
   for (const kind of ['queue', 'priorityQueue'] as const)
     test(`lets the consumers of a ${kind} share a backlog without a lost race`, async (world) => {
@@ -274,32 +276,20 @@ describe('the claim operation', () => {
     assert.deepEqual([held.held, next.value, next.attempt, next.failures], [true, 1, 2, 0])
     assert.equal((await fleet.until(coord.getChildren('/q/taken'))).children.length, 2)
   })
-
-  it('is rejected below feature level 12, like a batch of adds', async () => {
-    await using world = await start('0.13.0')
-    const { fleet, client, fill } = world
-    await fill(1)
-    const adds = { of: 'counter', amount: Uint8Array.of(49), mayCreate: true, laterAmounts: Uint8Array.of(49) } as const
-    for (const request of [claim, adds])
-      await assert.rejects(fleet.until(contextOf(client).session.decide('/q', request)), {
-        code: 'COORD_UNIMPLEMENTED',
-      })
-    assert.equal((await fleet.until(client.queue('/q').take())).value, 0)
-  })
 })
 
 describe('running consumers @slow', () => {
   for (const seed of seedsToRun(4))
-    it(`finish each item once through partitions and a rise of the feature level (seed ${seed})`, async () => {
-      const join: { compatibleWith: string | undefined } = { compatibleWith: '0.13.0' }
-      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 1, max: 8 }, join })
+    it(`finish each item once through partitions and a switch to commands (seed ${seed})`, async () => {
+      using plainWrites = withoutCommands()
+      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 1, max: 8 } })
       const random = new Random(seed, 'faults')
       const options = { valueEncoding: 'json', requestTimeoutMs: 400, sessionTimeoutMs: 60_000 } as const
       const remotes = range(3).map(() => fleet.connect<number>(options))
       const { client: producer } = fleet.connect<number>({ valueEncoding: 'json' })
       const count = 400
       await fleet.until(Promise.all(range(count).map((value) => producer.queue('/q').put(value))))
-      const done: { readonly value: number; readonly level: number | undefined }[] = []
+      const done: { readonly value: number; readonly isCommand: boolean }[] = []
       const consume = async ({ client }: (typeof remotes)[number]): Promise<void> => {
         while (done.length < count) {
           const item = await client
@@ -309,7 +299,7 @@ describe('running consumers @slow', () => {
           if (item === undefined) continue
           await fleet.sleep(random.between(0, 1000))
           await item.done()
-          done.push({ value: item.value, level: contextOf(client).session.level })
+          done.push({ value: item.value, isCommand: canDecide(contextOf(client).session) })
         }
       }
       const consumed = Promise.all([...remotes, ...remotes].map(consume))
@@ -324,7 +314,7 @@ describe('running consumers @slow', () => {
         }
       }
       await disturb()
-      join.compatibleWith = undefined
+      plainWrites[Symbol.dispose]()
       for (const machine of fleet.machines) {
         fleet.crash(machine)
         await fleet.until(fleet.startMember(machine))
@@ -338,6 +328,6 @@ describe('running consumers @slow', () => {
         done.map(({ value }) => value).toSorted((a, b) => a - b),
         range(count),
       )
-      assert.deepEqual([hasLevel12(done[0]?.level), hasLevel12(done[count - 100]?.level)], [false, true])
+      assert.deepEqual([done[0]?.isCommand, done[count - 100]?.isCommand], [false, true])
     })
 })

@@ -1,8 +1,10 @@
 /** The cost of a take as the queue grows. */
+
 import assert from 'node:assert/strict'
 import { Znodes } from '../../../lib/api/znodes.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { replaced } from '../../support/system-faults.ts'
+import { withoutCommands } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 /** Counts the listings of the items, and the total number of names returned. */
@@ -24,8 +26,9 @@ function countListings(counts: { listings: number; names: number }): Disposable 
 
 describe('take() on a long queue @slow', () => {
   for (const items of [2000, 6000]) {
-    it(`at level 11, reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
-      const join = { valueEncoding: 'utf8', compatibleWith: '0.13.0' } as const
+    it(`without commands, reuses one page of 1,000 child names across calls when the queue has ${items} items @slow`, async () => {
+      using _paths = withoutCommands()
+      const join = { valueEncoding: 'utf8' } as const
       await using ensemble = await VirtualFleet.start({ members: 1, join })
       const a = ensemble.machine.coord as Coord<string>
       await ensemble.until(a.queue('/jobs').put('first'))

@@ -1,7 +1,8 @@
 /** A released item keeps its place in the queue, unless it keeps failing. */
+
 import assert from 'node:assert/strict'
 import type { Coord, Queue } from '../../../lib/index.ts'
-import { testWith } from '../../support/with-fixture.ts'
+import { bothPaths, testOnPaths } from '../../support/without-commands.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
@@ -44,11 +45,10 @@ describe('a released queue item', () => {
   })
 })
 
-// Consumers list the items at the level of 0.13.0, as they do on ZooKeeper.
-for (const compatibleWith of [undefined, '0.13.0'])
-  describe(`an item that keeps failing${compatibleWith ? ', at the previous feature level,' : ''}`, () => {
-    const test = testWith(async () => {
-      const ensemble = await VirtualFleet.start({ members: 1, join: { valueEncoding: 'json', compatibleWith } })
+for (const paths of bothPaths)
+  describe(`an item that keeps failing, ${paths},`, () => {
+    const test = testOnPaths(paths, async () => {
+      const ensemble = await VirtualFleet.start({ members: 1, join: { valueEncoding: 'json' } })
       const coord = ensemble.machine.coord as Coord
       /** Takes `count` items, of which those with a negative value fail, and returns their values. */
       const consume = async (queue: Pick<Queue<number>, 'take'>, count: number): Promise<number[]> => {

@@ -1,19 +1,21 @@
 /** What it costs to pass a permit, a lock or a value from one remote client to another. */
+
 import assert from 'node:assert/strict'
 import { ignoring } from '../../../lib/base/errors.ts'
 import type { Client, Coord, Lock } from '../../../lib/index.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { testOnPaths } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const oneWayMs = 5
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
 
-async function start(compatibleWith?: string) {
+async function start() {
   const join = { valueEncoding: 'json' } as const
   const delayMs = { min: oneWayMs, max: oneWayMs }
-  const fleet = await VirtualFleet.start({ members: 1, delayMs, join: { ...join, compatibleWith } })
+  const fleet = await VirtualFleet.start({ members: 1, delayMs, join })
   const sent = { frames: 0 }
   const connect = (): Client<number> =>
     fleet.connect<number>({
@@ -32,7 +34,7 @@ async function start(compatibleWith?: string) {
   const coord = fleet.machine.coord as Coord<number>
   return { fleet, coord, clients, sent, roundTripsOf, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
 }
-const test = testWith(() => start())
+const test = testWith(start)
 
 describe('a hand-over', () => {
   test('of a lock takes as long for the last waiter as for the first', async ({ fleet, clients, roundTripsOf }) => {
@@ -47,48 +49,40 @@ describe('a hand-over', () => {
     assert.deepEqual(counts, [3, 3, 3, 3])
   })
 
-  for (const [level, compatibleWith, roundTrips] of [
-    [11, '0.13.0', 4],
-    [12, undefined, 2],
+  for (const [paths, roundTrips] of [
+    ['without commands', 4],
+    ['with commands', 2],
   ] as const) {
-    const testAt = testWith(() => start(compatibleWith))
+    const testAt = testOnPaths(paths, start)
 
-    testAt(
-      `of a permit takes ${roundTrips} round trips at level ${level}`,
-      async ({ fleet, clients, roundTripsOf }) => {
-        const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
-        const next = clients[1].semaphore('/s', 1).acquire()
-        await fleet.advance(100)
-        assert.equal(await roundTripsOf(() => Promise.all([held.release(), next])), roundTrips)
-        assert.deepEqual((await fleet.until(clients[0].getChildren('/s/line'))).children, [])
-      },
-    )
+    testAt(`of a permit takes ${roundTrips} round trips ${paths}`, async ({ fleet, clients, roundTripsOf }) => {
+      const held = await fleet.until(clients[0].semaphore('/s', 1).acquire())
+      const next = clients[1].semaphore('/s', 1).acquire()
+      await fleet.advance(100)
+      assert.equal(await roundTripsOf(() => Promise.all([held.release(), next])), roundTrips)
+      assert.deepEqual((await fleet.until(clients[0].getChildren('/s/line'))).children, [])
+    })
 
-    testAt(
-      `of a permit keeps the place of a waiter that loses a race at level ${level}`,
-      async ({ fleet, coord, clients }) => {
-        const held = await fleet.until(coord.semaphore('/s', 1).acquire())
-        const order: number[] = []
-        const use = async (index: 0 | 1): Promise<void> => {
-          await using _lease = await clients[index].semaphore('/s', 1).acquire()
-          order.push(index)
-        }
-        const first = use(0)
-        await fleet.advance(100)
-        const second = use(1)
-        await fleet.advance(100)
-        await fleet.until(held.release())
-        // The first waiter knows that the permit is free, and its write is on the way.
-        await fleet.advance((roundTrips - 1) * oneWayMs + 1)
-        const rival = await fleet.until(
-          coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }),
-        )
-        await fleet.advance(100)
-        assert.deepEqual(order, [])
-        await fleet.until(Promise.all([coord.delete(rival), first, second]))
-        assert.deepEqual(order, [0, 1])
-      },
-    )
+    testAt(`of a permit keeps the place of a waiter that loses a race ${paths}`, async ({ fleet, coord, clients }) => {
+      const held = await fleet.until(coord.semaphore('/s', 1).acquire())
+      const order: number[] = []
+      const use = async (index: 0 | 1): Promise<void> => {
+        await using _lease = await clients[index].semaphore('/s', 1).acquire()
+        order.push(index)
+      }
+      const first = use(0)
+      await fleet.advance(100)
+      const second = use(1)
+      await fleet.advance(100)
+      await fleet.until(held.release())
+      // The first waiter knows that the permit is free, and its write is on the way.
+      await fleet.advance((roundTrips - 1) * oneWayMs + 1)
+      const rival = await fleet.until(coord.create(`/s/leases/${'f'.repeat(32)}-`, 0, { mode: 'ephemeral-sequential' }))
+      await fleet.advance(100)
+      assert.deepEqual(order, [])
+      await fleet.until(Promise.all([coord.delete(rival), first, second]))
+      assert.deepEqual(order, [0, 1])
+    })
   }
 
   test("of values serves a session's waiting consumers together", async ({ fleet, clients, roundTripsOf }) => {

@@ -13,8 +13,8 @@ const writes: Record<string, Write> = {
 }
 
 /** Counts the writes that an inner quota with only a soft limit accepts, up to 30. */
-async function acceptedCount(write: Write, outer: object, compatibleWith?: '0.13.0'): Promise<number> {
-  await using fleet = await VirtualFleet.start({ members: 1, join: { compatibleWith } })
+async function acceptedCount(write: Write, outer: object): Promise<number> {
+  await using fleet = await VirtualFleet.start({ members: 1 })
   const coord = fleet.machine.coord ?? assert.fail('the member has not started')
   await fleet.until(coord.create('/tenant/logs/today', undefined, { parents: true }))
   await fleet.until(coord.setQuota('/tenant/logs/today', { count: 1000 }))
@@ -38,10 +38,9 @@ async function acceptedCount(write: Write, outer: object, compatibleWith?: '0.13
 describe('a nested quota', () => {
   for (const [name, write] of Object.entries(writes))
     for (const outer of [{ hardCount: 10 }, { hardBytes: 10_000 }])
-      it(`has the ${Object.keys(outer).join()} of its enclosing quota for ${name}, from feature level 12`, async () => {
+      it(`has the ${Object.keys(outer).join()} of its enclosing quota for ${name}`, async () => {
         const count = await acceptedCount(write, outer)
         assert.ok(count > 0 && count < 10, `${count}`)
-        assert.equal(await acceptedCount(write, outer, '0.13.0'), 30)
       })
 
   withTenant('has the hardCount of its enclosing quota for the quotas of a client', async ({ coord, client }) => {

@@ -1,13 +1,16 @@
 /** Waiters must not miss a wake-up, even after losing a race or after a failed call. */
+
 import assert from 'node:assert/strict'
 import type { RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { Semaphore } from '../../../lib/recipes/locks/semaphore.ts'
 import { SynchronousQueue } from '../../../lib/recipes/queues/synchronous-queue.ts'
+import { withoutCommands } from '../../support/without-commands.ts'
 import { joinEnsemble } from '../modes/mode.ts'
 
 describe('a blocked waiter', () => {
   it('is woken after losing the race for a semaphore lease, once the winner releases the lease', async () => {
-    await using coord = await joinEnsemble({ compatibleWith: '0.13.0' })
+    using _ = withoutCommands()
+    await using coord = await joinEnsemble()
     const other = await coord.openSession()
     const host = coord.recipeContext()
     await (await coord.semaphore('/s', 1).acquire()).release()

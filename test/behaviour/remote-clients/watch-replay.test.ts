@@ -208,7 +208,7 @@ describe('a persistent watch without onGap', () => {
     assert.deepEqual(lines, ['gap /a'])
   })
 
-  test('gets a gap if its member did not name the ensemble, as one of release 0.13.0', async (fleet) => {
+  test('gets a gap if its member did not name the ensemble', async (fleet) => {
     const misread = (frame: ItemFrame): ItemFrame => ({
       ...frame,
       items: frame.items.map((item) => (item.kind === 'state' ? { ...item, ensemble: undefined } : item)),

@@ -1,8 +1,9 @@
 /** From feature level 12, the state machine grants a semaphore's leases. */
+
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { canDecide } from '../../../lib/api/feature-level.ts'
 import { ignoring } from '../../../lib/base/errors.ts'
-import { hasLevel12 } from '../../../lib/core/features.ts'
 import type { WriteRequest } from '../../../lib/core/tree/operation.ts'
 import type { Client, Coord } from '../../../lib/index.ts'
 import { contextOf } from '../../../lib/recipes/common/target.ts'
@@ -12,6 +13,7 @@ import { belowRoot } from '../../../lib/runtime/sessions/client-root.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { seedsToRun } from '../../support/seeds.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { withoutCommands } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index)
@@ -20,8 +22,8 @@ const anyone = (permissions: string) => [{ scheme: 'world', id: 'anyone', permis
 const note = '/s/note-0000000001'
 const request = { of: 'lease', id: 'f'.repeat(32), data: Uint8Array.of(49), permits: 2, containersAfter: 0 } as const
 
-async function start(compatibleWith?: string) {
-  const join = { valueEncoding: 'json', compatibleWith } as const
+async function start() {
+  const join = { valueEncoding: 'json' } as const
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 5, max: 5 }, join })
   const coord = fleet.machine.coord as Coord<number>
   const sent = { calls: 0 }
@@ -54,7 +56,7 @@ async function start(compatibleWith?: string) {
 }
 
 describe('the lease operation', () => {
-  const test = testWith(() => start())
+  const test = testWith(start)
 
   test('takes one entry and one watch per free permit', async ({ client, costOf }) => {
     const acquire = () => Promise.all(range(10).map(() => client.semaphore('/pools/new', 10).acquire()))
@@ -82,7 +84,7 @@ describe('the lease operation', () => {
     const earlier = await fleet.until(coord.semaphore('/s', 2).acquire())
     const { path } = await fleet.until(client.semaphore('/s', 2).acquire())
     await fleet.until(earlier.release())
-    // Callers now validate their own leases as those of 0.13.0 do.
+    // Callers now validate their own leases.
     await fleet.until(coord.create(note, 0))
     const tried = await fleet.until(Promise.all(range(3).map(() => coord.semaphore('/s', 2).tryAcquire())))
     const paths = [path, ...tried.flatMap((lease) => lease?.path ?? [])]
@@ -170,25 +172,19 @@ describe('the lease operation', () => {
       request: { ...request, containersAfter: '/tenant'.length },
     })
   })
-
-  it('is rejected below feature level 12', async () => {
-    await using world = await start('0.13.0')
-    await assert.rejects(world.decide(), { code: 'COORD_UNIMPLEMENTED' })
-    assert.ok((await world.fleet.until(world.client.semaphore('/s', 2).acquire())).held)
-  })
 })
 
 describe('the holders of a semaphore @slow', () => {
   for (const seed of seedsToRun(3))
-    it(`keep to its permits through partitions, declines and a rise of the level (seed ${seed})`, async () => {
-      const join: { compatibleWith: string | undefined } = { compatibleWith: '0.13.0' }
-      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 1, max: 8 }, join })
+    it(`keep to its permits through partitions, declines and a switch to commands (seed ${seed})`, async () => {
+      using plainWrites = withoutCommands()
+      await using fleet = await VirtualFleet.start({ seed, durable: true, delayMs: { min: 1, max: 8 } })
       const random = new Random(seed, 'faults')
       const options = { valueEncoding: 'json', requestTimeoutMs: 400, sessionTimeoutMs: 60_000 } as const
       const remotes = range(3).map(() => fleet.connect<number>(options))
       const { client: other } = fleet.connect<number>({ valueEncoding: 'json' })
       const permits = 1 + (seed % 3)
-      let [holders, atLevel12, lastToken, isOver] = [0, 0, 0n, false]
+      let [holders, withCommands, lastToken, isOver] = [0, 0, 0n, false]
       const use = async ({ client }: (typeof remotes)[number]): Promise<void> => {
         while (!isOver) {
           const acquired = client.semaphore('/s', permits).acquire({ timeoutMs: random.pick([20, 100, 3000]) })
@@ -196,7 +192,7 @@ describe('the holders of a semaphore @slow', () => {
           if (lease !== undefined) {
             assert.ok(++holders <= permits && (permits > 1 || lease.token > lastToken))
             lastToken = lease.token
-            if (hasLevel12(contextOf(client).session.level)) atLevel12 += 1
+            if (canDecide(contextOf(client).session)) withCommands += 1
             await fleet.sleep(random.between(0, 40))
             holders -= 1
             await lease.release()
@@ -217,7 +213,7 @@ describe('the holders of a semaphore @slow', () => {
         fleet.world.network.heal()
       }
       await disturb()
-      join.compatibleWith = undefined
+      plainWrites[Symbol.dispose]()
       for (const machine of fleet.machines) {
         fleet.crash(machine)
         await fleet.until(fleet.startMember(machine))
@@ -228,6 +224,6 @@ describe('the holders of a semaphore @slow', () => {
       await fleet.until(used)
       await fleet.advance(10_000)
       for (const { client } of remotes) assert.deepEqual(await fleet.until(client.getEphemerals('/')), [])
-      assert.ok(atLevel12 > 20, `${atLevel12} leases at level 12`)
+      assert.ok(withCommands > 20, `${withCommands} leases with commands`)
     })
 })

@@ -1,18 +1,19 @@
 /** Callers of semaphores and queues pass a waiter only if enough remains for it. */
+
 import assert from 'node:assert/strict'
 import type { Client, Coord, Lock } from '../../../lib/index.ts'
 import { semaphore } from '../../../lib/recipes/index.ts'
-import { testWith } from '../../support/with-fixture.ts'
+import { type Paths, testOnPaths } from '../../support/without-commands.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const oneWayMs = 10
 
-const testAt = (compatibleWith?: string) =>
-  testWith(async () => {
+const testAt = (paths: Paths) =>
+  testOnPaths(paths, async () => {
     const fleet = await VirtualFleet.start({
       members: 1,
       delayMs: { min: oneWayMs, max: oneWayMs },
-      join: { valueEncoding: 'json', compatibleWith },
+      join: { valueEncoding: 'json' },
     })
     const remote = fleet.connect<unknown>({ valueEncoding: 'json' })
     const { client } = remote
@@ -20,7 +21,7 @@ const testAt = (compatibleWith?: string) =>
     const coord = fleet.machine.coord as Coord
     return { fleet, remote, client, coord, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
   })
-const test = testAt()
+const test = testAt('with commands')
 
 const times = <T>(length: number, call: (index: number) => Promise<T>): Promise<T[]> =>
   Promise.all(Array.from({ length }, (_, index) => call(index)))
@@ -119,13 +120,13 @@ describe('a node that is watched before its handle is returned', () => {
   const takeItem = (client: Client): Promise<Lock> => client.queue('/q').take()
   // If the state machine chooses the item, the watch follows a round trip after the create.
   const takes = [
-    ['/s/leases', (client: Client) => client.semaphore('/s', 3).acquire(), 0, undefined],
-    ['/q/items', takeItem, 0, '0.13.0'],
-    ['/q/items', takeItem, 2 * oneWayMs, undefined],
+    ['/s/leases', (client: Client) => client.semaphore('/s', 3).acquire(), 0, 'with commands'],
+    ['/q/items', takeItem, 0, 'without commands'],
+    ['/q/items', takeItem, 2 * oneWayMs, 'with commands'],
   ] as const
-  for (const [parent, take, watchedMs, compatibleWith] of takes)
+  for (const [parent, take, watchedMs, paths] of takes)
     for (const afterMs of [0, watchedMs + oneWayMs - 1, watchedMs + oneWayMs + 1])
-      testAt(compatibleWith)(
+      testAt(paths)(
         `below ${parent} after ${watchedMs} ms, is lost one hop after a deletion at ${afterMs} ms`,
         async ({ fleet, client, coord }) => {
           await fleet.until(times(2, (index) => coord.queue('/q').put(index)).then(() => take(coord)))
@@ -149,29 +150,26 @@ describe('a node that is watched before its handle is returned', () => {
 
 describe('a take that follows an aborted take', () => {
   // The last abort comes just before a take would resolve.
-  for (const [compatibleWith, stepMs] of [
-    ['0.13.0', 2.5],
-    [undefined, 2],
+  for (const [paths, stepMs] of [
+    ['without commands', 2.5],
+    ['with commands', 2],
   ] as const)
-    testAt(compatibleWith)(
-      `can be aborted during the cleanup, and keeps the order at level ${compatibleWith ? 11 : 12}`,
-      async ({ fleet, client }) => {
-        const queue = client.queue('/q')
-        await fleet.until(times(20, (index) => queue.put(index)))
-        for (let index = 0; index < 20; index += 1) {
-          for (const ms of [stepMs * index, 1]) {
-            const abort = new AbortController()
-            const taken = queue.take({ signal: abort.signal }).catch(() => undefined)
-            await fleet.advance(ms)
-            abort.abort()
-            assert.equal(await fleet.until(taken), undefined)
-          }
-          const item = await fleet.until(queue.take())
-          assert.equal(item.value, index)
-          await fleet.until(item.done())
+    testAt(paths)(`can be aborted during the cleanup, and keeps the order ${paths}`, async ({ fleet, client }) => {
+      const queue = client.queue('/q')
+      await fleet.until(times(20, (index) => queue.put(index)))
+      for (let index = 0; index < 20; index += 1) {
+        for (const ms of [stepMs * index, 1]) {
+          const abort = new AbortController()
+          const taken = queue.take({ signal: abort.signal }).catch(() => undefined)
+          await fleet.advance(ms)
+          abort.abort()
+          assert.equal(await fleet.until(taken), undefined)
         }
-      },
-    )
+        const item = await fleet.until(queue.take())
+        assert.equal(item.value, index)
+        await fleet.until(item.done())
+      }
+    })
 })
 
 describe('the concurrent takes of one session', () => {

@@ -1,9 +1,11 @@
 /** A mirror reads many siblings with one request, and gets what it would get from single reads. */
+
 import assert from 'node:assert/strict'
 import { CoordError } from '../../../lib/base/errors.ts'
 import { valuesReadMax } from '../../../lib/core/tree/request-limits.ts'
 import { Mirror } from '../../../lib/recipes/common/mirror.ts'
 import { fullGrant } from '../../../lib/remote/server/grant.ts'
+import { bothPaths, usingPaths } from '../../support/without-commands.ts'
 import { onCall } from '../recipes/fixture.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
@@ -118,9 +120,10 @@ describe('a mirror of many siblings', () => {
     assert.deepEqual(await fleet.until(session.getNodes('/c', ['..', '../secret', ''])), Array(3).fill(undefined))
   })
 
-  for (const compatibleWith of [undefined, '0.13.0'] as const)
-    it(`shows only whole transactions${compatibleWith ? ', and reads each node alone beside 0.13.0' : ''}`, async () => {
-      await using fleet = await VirtualFleet.start({ delayMs: { min: 0, max: 3 }, join: { compatibleWith } })
+  for (const paths of bothPaths)
+    it(`shows only whole transactions ${paths}`, async () => {
+      using _ = usingPaths(paths)
+      await using fleet = await VirtualFleet.start({ delayMs: { min: 0, max: 3 } })
       const connect = () => fleet.connect<string>({ valueEncoding: 'utf8' }).client
       const [writer, reader] = [connect(), connect()]
       await fleet.until(Promise.all(names.map((name) => writer.create(`/c/${name}`, '0', { parents: true }))))
@@ -143,6 +146,6 @@ describe('a mirror of many siblings', () => {
       await fleet.advance(1000)
       mirror.close()
       assert.deepEqual([seen.filter((values) => values.includes(',')), seen.at(-1)], [[], '12'])
-      assert.equal(requests > 0, compatibleWith === undefined)
+      assert.equal(requests > 0, paths === 'with commands')
     })
 })

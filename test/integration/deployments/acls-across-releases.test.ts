@@ -4,13 +4,12 @@ import assert from 'node:assert/strict'
 import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
-import { hasLevel12 } from '../../../lib/core/features.ts'
+import { featureLevel } from '../../../lib/core/features.ts'
 import { type Client, type Coord, CREATOR_ALL_ACL, joinEnsemble } from '../../../lib/index.ts'
 import { lastRelease, releasedWithClients } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { codeOf } from '../../support/outcomes.ts'
 import { folderFor } from '../../support/temp-folder.ts'
-import { runCli } from '../adapters/run-cli.ts'
 import { until } from '../sockets/fixture.ts'
 
 const settings = { valueEncoding: 'json', sessionTimeoutMs: 60_000 } as const
@@ -70,7 +69,7 @@ describe('protected recipes across releases', () => {
   const folder = folderFor('each')
 
   for (const secret of [undefined, 'a secret'])
-    it(`work throughout a rolling upgrade ${secret ? 'with' : 'without'} a secret, and then inherit`, async () => {
+    it(`work throughout a rolling upgrade ${secret ? 'with' : 'without'} a secret`, async () => {
       const old = await releasedWithClients(lastRelease)
       const ports = await freePorts(3)
       const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
@@ -100,13 +99,7 @@ describe('protected recipes across releases', () => {
           await coords[at]?.close()
           coords[at] = await start({ joinEnsemble, FileStorage }, at)
         }
-        await until('the level rises', () => coords.every(({ session }) => hasLevel12(session.level)))
-        assert.notDeepEqual(await readableNodes(first(), '/payroll'), [])
-        const { code, text } = await runCli(['inherit-acl', '/payroll'], {
-          COORD_PEERS: peers.join(),
-          COORD_SECRET: secret,
-        })
-        assert.equal(code, 0, text)
+        await until('the level rises', () => coords.every(({ session }) => session.level === featureLevel))
         for (const coord of coords) await work(coord)
         assert.deepEqual(await readableNodes(first(), '/payroll'), [])
         await assertEqualReplicas(coords)
@@ -120,14 +113,18 @@ describe('protected recipes across releases', () => {
       }
     })
 
-  it('count as ACLs of their own after a restore at level 11', async () => {
+  it('stay protected after a restore at the level of the last release', async () => {
     await using current = await joinEnsemble(settings)
     await current.addAuth('digest', 'payroll:a password')
     await current.create('/payroll', undefined, { acl: CREATOR_ALL_ACL })
     await current.queue('/payroll/gate').put(1)
     const first = await (await current.treeCache('/payroll/db')).publish({ password: 1 })
     await current.exportSnapshot(folder.at('backup'))
-    await using held = await joinEnsemble({ ...settings, restoreFrom: folder.at('backup'), compatibleWith: '0.13.0' })
+    await using held = await joinEnsemble({
+      ...settings,
+      restoreFrom: folder.at('backup'),
+      compatibleWith: lastRelease,
+    })
     await held.addAuth('digest', 'payroll:a password')
     const tree = await held.treeCache('/payroll/db')
     await tree.publish({ password: undefined })

@@ -69,14 +69,14 @@ for (const release of ['0.2.0-alpha.1', '0.8.0'])
     await using coord = await joinEnsemble()
     await using server = await serveClients(coord, { port: 0 })
     const connecting = (await releasedWithClients(release)).connect(server.address)
-    await assert.rejects(connecting, { code: 'COORD_PROTOCOL', message: /upgrade it to release 0\.13\.0/ })
+    await assert.rejects(connecting, { code: 'COORD_PROTOCOL', message: /upgrade it to release 0\.14\.0/ })
   })
 
-it('a client rejects an ensemble below level 11 with the upgrade step', async () => {
+it('a client rejects an ensemble below level 12 with the upgrade step', async () => {
   const earlier = await releasedWithClients(lastRelease)
-  await using coord = await earlier.joinEnsemble({ compatibleWith: '0.9.0' })
+  await using coord = await earlier.joinEnsemble({ compatibleWith: '0.13.0' })
   await using server = await earlier.serveClients(coord, { port: 0 })
-  await assert.rejects(connect(server.address), { code: 'COORD_PROTOCOL', message: /level 10; first run all members/ })
+  await assert.rejects(connect(server.address), { code: 'COORD_PROTOCOL', message: /level 11; first run all members/ })
 })
 
 describe('compatibility between releases', () => {

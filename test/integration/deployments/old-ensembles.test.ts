@@ -1,4 +1,4 @@
-/** Members of this release with the stores, or beside the members, of an ensemble below feature level 11. */
+/** Members of this release with the stores, or beside the members, of an ensemble below feature level 12. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -49,7 +49,7 @@ describe('three members of 0.2.0 that stopped with different logs', () => {
       const [coord] = coords as [Coord<unknown>]
       // Release 0.2.0 has no key-value stores.
       assert.equal(await coord.keyValue('codes').set('a', 1), true)
-      assert.equal(coord.session.level, 11)
+      assert.equal(coord.session.level, 12)
       coords.push(await start(late))
       await until('the level rises', () => coords.every(({ session }) => session.level === featureLevel))
 
@@ -70,14 +70,14 @@ describe('three members of 0.2.0 that stopped with different logs', () => {
     })
 })
 
-describe('an ensemble that compatibleWith holds at level 10', () => {
+describe('an ensemble that compatibleWith holds at level 11', () => {
   /** Starts three members of the last release with the option, and stops one follower. */
   async function startHeld(world: World) {
     const earlier = await released(lastRelease)
     const options = founders(await freePorts(3)).map((own) => ({ own, folder: world.folder() }))
     const coords = await Promise.all(
       options.map(({ own, folder }) =>
-        earlier.joinEnsemble({ ...own, storage: new earlier.FileStorage(folder), compatibleWith: '0.9.0' }),
+        earlier.joinEnsemble({ ...own, storage: new earlier.FileStorage(folder), compatibleWith: '0.13.0' }),
       ),
     )
     for (const coord of coords) world.defer(() => coord.close({ timeoutMs: 0 }))
@@ -92,14 +92,14 @@ describe('an ensemble that compatibleWith holds at level 10', () => {
   it('keeps serving beside an upgraded member, which explains the upgrade step', async () => {
     await using world = new World()
     const { leader, upgraded } = await startHeld(world)
-    await assert.rejects(joinEnsemble({ ...upgraded, compatibleWith: '0.9.0' }), /^TypeError: compatibleWith/)
+    await assert.rejects(joinEnsemble({ ...upgraded, compatibleWith: '0.13.0' }), /^TypeError: compatibleWith/)
     const coord = await world.join({ ...upgraded, waitFor: 'start' })
-    await until('the member knows why', () => /below feature level 11: first run/.test(coord.explain().reason))
+    await until('the member knows why', () => /below feature level 12: first run/.test(coord.explain().reason))
     await leader.create('/later')
     assert.notEqual(coord.state, 'connected')
   })
 
-  it('rises to level 11 once the upgraded member leads', async () => {
+  it('rises to level 12 once the upgraded member leads', async () => {
     await using world = new World()
     const { leader, upgraded } = await startHeld(world)
     const coord = await world.join({ ...upgraded, waitFor: 'start' })
@@ -108,6 +108,6 @@ describe('an ensemble that compatibleWith holds at level 10', () => {
     await until('the member serves', () => coord.state === 'connected')
     assert.notEqual(await coord.exists('/kept'), undefined)
     await leader.create('/later')
-    assert.deepEqual([coord.session.level, leader.session.level], [11, 11])
+    assert.deepEqual([coord.session.level, leader.session.level], [12, 12])
   })
 })

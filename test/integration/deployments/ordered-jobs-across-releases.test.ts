@@ -1,4 +1,4 @@
-/** Order keys and limits with workers that do not know them: those of the last release, and those behind the gateway. */
+/** Order keys and limits with workers of the last release, and with those behind the gateway. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -46,8 +46,7 @@ describe('ordered jobs', () => {
           run.retryInMs = run.failures === 0 ? 200 : Number.POSITIVE_INFINITY
           if (value === 'wrong') throw new Error('status 400')
         },
-        // Behind the gateway, the last release cannot confirm the start of a last attempt.
-        { capacity: 3, attempts: kind.startsWith('of the last release') ? 3 : 2 },
+        { capacity: 3, attempts: 2 },
       )
       worker.on('failed', () => {})
       const hooks = coord.jobs<string>('hooks')
@@ -61,12 +60,12 @@ describe('ordered jobs', () => {
       assert.equal(ran.join(), 'plain,wrong,wrong,created,paid,shipped')
     })
 
-  it('still run after the last release has restored their snapshot, which ignores their order and limits', async () => {
+  it('keep their order, pause and dead letters if the last release restores their snapshot', async () => {
     using folder = new TempFolder()
     {
       await using coord = await joinEnsemble({ ...options })
       const hooks = coord.jobs<string>('hooks')
-      await hooks.setLimits({ ratePerGroup: { limit: 3, perMs: 3_600_000 } })
+      await hooks.setLimits({ ratePerGroup: { limit: 7, perMs: 3_600_000 } })
       const worker = await hooks.work(() => Promise.reject(new Error('status 500')), { attempts: 1 })
       worker.on('failed', () => {})
       for (const own of [{ id: 'twice' }, { id: 'twice' }, { orderKey: 'a', id: 'first', idKeptMs: 3_600_000 }])
@@ -78,14 +77,21 @@ describe('ordered jobs', () => {
     const earlier = await releasedWithClients(lastRelease)
     await using restored = await earlier.joinEnsemble({ ...options, restoreFrom: folder.at('backup') })
     const hooks = restored.jobs<string, string>('hooks')
-    await hooks.work((value) => value)
-    assert.equal(await hooks.job('second').result(), 'blocked')
+    const ran: string[] = []
+    await hooks.work((value) => {
+      ran.push(value)
+      return value
+    })
+    assert.equal((await hooks.group('shop').status()).paused, true)
+    await hooks.group('shop').resume()
     const deadLetters = await hooks.failed()
     assert.equal(deadLetters.length, 3)
-    for (const { id } of deadLetters) {
+    for (const { id } of deadLetters.toSorted((a, b) => Number(a.id === 'first') - Number(b.id === 'first'))) {
       await hooks.job(id).retry()
       assert.equal(await hooks.job(id).result(), 'failed')
     }
+    assert.equal(await hooks.job('second').result(), 'blocked')
+    assert.deepEqual(ran, ['failed', 'failed', 'failed', 'blocked'])
   })
 
   it('are not started by an elected master, in a queue that has no dispatcher', async () => {
@@ -104,16 +110,16 @@ describe('ordered jobs', () => {
   })
 })
 
-describe('the function jobs() on a client of the last release, at feature level 12', () => {
-  it('reads its queue, and rejects the new features with an explanation', async () => {
+describe('the function jobs() on a client of the last release', () => {
+  it('reads its queue and its groups', async () => {
     await using coord = await joinEnsemble({ ...options })
     await using server = await serveClients(coord, { port: 0 })
     await using client = await (await releasedWithClients(lastRelease)).connect(server.address, options)
     const hooks = jobs(client, 'hooks')
-    const job = await hooks.submit('paid')
+    const job = await hooks.submit('paid', { group: 'shop' })
     assert.deepEqual(await hooks.counts(), { waiting: 1, running: 0, failed: 0 })
     assert.equal((await job.status())?.state, 'waiting')
     assert.equal((await hooks.list('waiting')).length, 1)
-    await assert.rejects(hooks.groups(), { code: 'COORD_UNIMPLEMENTED', message: /this client/ })
+    assert.match(JSON.stringify(await hooks.groups()), /"shop"/)
   })
 })

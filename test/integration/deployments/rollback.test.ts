@@ -100,7 +100,7 @@ describe(`an upgrade from ${lastRelease} with compatibleWith`, () => {
     await members.restart(previous, 0, 1, 2)
     for (const index of [0, 1, 2]) await members.restart(held, index)
     await members.checkpoint()
-    assert.match((await members.levelLine()) ?? '', /^feature level 11 of 12, held back by m., m., m. \(compatibleWith/)
+    assert.match((await members.levelLine()) ?? '', /^feature level 12 of 13, held back by m., m., m. \(compatibleWith/)
     for (const index of [0, 1, 2]) await members.restart(previous, index)
     await members.assertComplete()
     for (const release of [held, current]) for (const index of [0, 1, 2]) await members.restart(release, index)
@@ -160,13 +160,13 @@ describe('an upgrade of the voters', () => {
     await until('the previous release leads', () => leaderOf(members.coords) === members.coords[2])
     assert.match(
       (await members.levelLine()) ?? '',
-      /^feature level 11 of 12, held back by m2, m3 \(an earlier release\)$/,
+      /^feature level 12 of 13, held back by m2, m3 \(an earlier release\)$/,
     )
     await members.restart(current, 2)
-    assert.equal(await members.levelLine(), 'feature level 11 of 12, held back by m3 (an earlier release)')
+    assert.equal(await members.levelLine(), 'feature level 12 of 13, held back by m3 (an earlier release)')
     await members.coords[3]?.close()
     await sleep(1000)
-    assert.equal(await members.levelLine(), 'feature level 11 of 12, held back by m3 (not connected)')
+    assert.equal(await members.levelLine(), 'feature level 12 of 13, held back by m3 (not connected)')
     await members.restart(previous, 3)
     await members.assertComplete()
   })

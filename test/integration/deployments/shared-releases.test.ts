@@ -38,7 +38,7 @@ describe('joinEnsemble with the share option', () => {
       code: 'COORD_PROTOCOL',
       message: /earlier release.*deploy the newer release/,
     })
-    assert.ok((current.session.level ?? 0) >= 11)
+    assert.ok(current.session.level >= 12)
     await current.close()
     // Without a host, the store itself rejects the old release.
     await assert.rejects(legacy.joinEnsemble(options), { code: 'COORD_PROTOCOL', message: /deploy a newer version/ })

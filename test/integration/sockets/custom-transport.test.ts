@@ -115,7 +115,7 @@ describe('the restart grace period on a custom transport', () => {
         const transport = wrappedTransport(new MemoryNetwork().transport(address), wrapping)
         return world.join({ peers: [address], secret, storage, transport, ...more })
       }
-      await (await start({ compatibleWith: '0.13.0' })).close()
+      await (await start({ compatibleWith: '0.14.0' })).close()
       const coord = await start({})
       await until('the level rises', () => coord.session.level === featureLevel)
     })

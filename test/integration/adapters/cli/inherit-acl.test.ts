@@ -78,12 +78,6 @@ describe('inherited ACLs in the CLI', () => {
       await request(guest)
     })
 
-  it('inherit-acl changes nothing below feature level 12', async () => {
-    await using held = await joinEnsemble({ listen: { port: 0 }, storage: 'memory', compatibleWith: '0.13.0' })
-    const { error } = await runCli(['inherit-acl', '/'], { COORD_PEERS: held.member.address })
-    assert.match(error, /upgrade all members first/)
-  })
-
   it('import gives the nodes of a recipe the ACL that their parent has now, unless that is open', async () => {
     await coord.create('/p', undefined, { acl: aclOf('owner', 'old') })
     const payroll = coord.namespace('/p')

@@ -1,12 +1,11 @@
 /** Tests the counters of a job queue's runs, as exported by the real prom-client. */
 import assert from 'node:assert/strict'
-import { type Coord, joinEnsemble } from 'embedded-coord'
+import type { Coord } from 'embedded-coord'
 import { observe } from 'embedded-coord/adapters/metrics'
 import type { TestEnsemble } from 'embedded-coord/testing'
 import { AggregatorRegistry, Registry } from 'prom-client'
 import { openHooks } from '../../../behaviour/jobs/group-fixture.ts'
 import { leaderFirst } from '../../../support/coords.ts'
-import { until } from '../../../support/until.ts'
 import { scrape } from './scrape.ts'
 
 async function observed(ensemble: TestEnsemble, coord: Coord<unknown>): Promise<Registry> {
@@ -104,17 +103,5 @@ describe("the counters of a job queue's runs", () => {
     const ofProcess = await ensemble.until((await observed(ensemble, coord)).getMetricsAsJSON())
     const merged = AggregatorRegistry.aggregate([ofProcess, ofProcess] as never) as Registry
     assert.equal((await countersIn(ensemble, merged, '/tenant/jobs/hooks'))['completed'], 1)
-  })
-
-  it('are absent below feature level 12, where members would disagree', async () => {
-    await using coord = await joinEnsemble({ compatibleWith: '0.13.0' })
-    const registry = new Registry()
-    observe(coord, registry)
-    await coord.jobs('hooks').work(() => {})
-    const names = await until('the metrics of the queue', async () => {
-      const found = (await scrape(registry)).filter(({ labels }) => labels['jobs'] === 'hooks')
-      return found.length > 0 && found.map(({ name }) => name)
-    })
-    assert.doesNotMatch(names.join(), /_jobs_(?:run|wait)/)
   })
 })

@@ -297,20 +297,23 @@ export const configuration: readonly Scenario[] = [
   {
     title: 'the feature level rises only once every member supports it, and older members are then rejected',
     play() {
-      const specs = durable(3, 1).map((spec) => ({ ...spec, features: spec.name === 'c' ? 11 : 12 }))
+      const specs = durable(3, 1).map((spec) => ({
+        ...spec,
+        features: spec.name === 'c' ? oldestCompatibleLevel : featureLevel,
+      }))
       const world = worldOf(specs)
       const [a, b, c] = world.members as [SimMember, SimMember, SimMember]
       startFounders(world, 3)
       const level = (): number | undefined => a.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
-      assert.equal(level(), 11)
+      assert.equal(level(), oldestCompatibleLevel)
       c.crash()
-      Object.assign(c.spec, { features: 12 })
+      Object.assign(c.spec, { features: featureLevel })
       c.start()
-      assert.ok(world.runFor(10_000, () => level() === 12))
+      assert.ok(world.runFor(10_000, () => level() === featureLevel))
       // A member with the previous version is rejected with an explanation.
       const late = world.member('d')
-      Object.assign(late.spec, { features: 11 })
+      Object.assign(late.spec, { features: oldestCompatibleLevel })
       late.start()
       assert.ok(world.runFor(10_000, () => late.refusals.includes('COORD_PROTOCOL')))
       writeAt(world, b)
@@ -320,13 +323,13 @@ export const configuration: readonly Scenario[] = [
     title: 'the feature level does not rise while a voter with the old version is down during a rolling upgrade',
     play() {
       for (const down of [0, 1, 2]) {
-        const [world] = serving(durable(3).map((spec) => ({ ...spec, features: 11 })))
+        const [world] = serving(durable(3).map((spec) => ({ ...spec, features: oldestCompatibleLevel })))
         const away = world.members[down] as SimMember
         const rest = others(world, away)
         away.crash()
         for (const member of rest) {
           member.crash()
-          Object.assign(member.spec, { features: 12 })
+          Object.assign(member.spec, { features: featureLevel })
           member.start()
           assert.ok(world.runFor(10_000, () => world.isServing(rest)))
         }
@@ -344,11 +347,11 @@ export const configuration: readonly Scenario[] = [
     play() {
       for (const victims of ['leader', 'follower', 'all'] as const)
         for (let steps = 0; steps < 40; steps += 2) {
-          const specs = durable(3).map((spec) => ({ ...spec, features: 11 }))
+          const specs = durable(3).map((spec) => ({ ...spec, features: oldestCompatibleLevel }))
           const [world] = serving(specs, { seed: steps, checkpointEvery: 2 })
           for (const member of world.members) {
             submitAt(world, world.leader as SimMember, 2)
-            Object.assign(member.spec, { features: 12 })
+            Object.assign(member.spec, { features: featureLevel })
             restart(member)
             assert.ok(world.runFor(10_000, () => world.isServing() || isRising(world)))
           }
@@ -361,7 +364,7 @@ export const configuration: readonly Scenario[] = [
           for (const member of crashed) member.crash()
           world.runFor(steps % 4 === 0 ? 0 : 3000)
           for (const member of crashed) member.start()
-          assert.ok(world.runFor(10_000, () => world.isServing() && world.leader?.peer?.zab.level === 12))
+          assert.ok(world.runFor(10_000, () => world.isServing() && world.leader?.peer?.zab.level === featureLevel))
           settle(world)
         }
     },
@@ -371,13 +374,13 @@ export const configuration: readonly Scenario[] = [
     play() {
       const specs = durable(3).map((spec) => ({
         ...spec,
-        sharedFeatureLevel: spec.name === 'c' ? 11 : undefined,
+        sharedFeatureLevel: spec.name === 'c' ? oldestCompatibleLevel : undefined,
       }))
       const [world] = serving(specs)
       const c = world.member('c')
       const level = (): number | undefined => c.peer?.zab.configurations.latest?.configuration.features
       world.runFor(20_000)
-      assert.equal(level(), 11)
+      assert.equal(level(), oldestCompatibleLevel)
       const { epoch } = c.status ?? {}
       Object.assign(c.spec, { sharedFeatureLevel: undefined })
       assert.ok(world.runFor(10_000, () => level() === featureLevel))
@@ -391,7 +394,7 @@ export const configuration: readonly Scenario[] = [
     play() {
       const specs = durable(1, 1).map((spec) => ({
         ...spec,
-        sharedFeatureLevel: spec.name === 'b' ? 11 : undefined,
+        sharedFeatureLevel: spec.name === 'b' ? oldestCompatibleLevel : undefined,
       }))
       const world = worldOf(specs)
       const [a, b] = world.members as [SimMember, SimMember]
@@ -408,12 +411,12 @@ export const configuration: readonly Scenario[] = [
     title: 'the feature level waits for observers, so an observer that is upgraded last keeps serving',
     mutants: ['X91'],
     play() {
-      const specs = durable(3, 1).map((spec) => ({ ...spec, features: 11 }))
+      const specs = durable(3, 1).map((spec) => ({ ...spec, features: oldestCompatibleLevel }))
       const [world] = serving(specs, { seats: 3 })
       const observer = world.member('d')
       for (const member of others(world, observer)) {
         member.crash()
-        Object.assign(member.spec, { features: 12 })
+        Object.assign(member.spec, { features: featureLevel })
         member.start()
         assert.ok(world.runFor(10_000, () => world.isServing()))
       }
@@ -462,7 +465,8 @@ export const configuration: readonly Scenario[] = [
       assert.ok(world.runFor(10_000, () => leading() !== undefined))
       const leader = leading() as SimMember
       leader.crashAfterSteps = 1 + Math.floor(seed / 2)
-      const servesEarly = () => world.running.some(({ status, peer }) => status?.serving && (peer?.zab.level ?? 0) < 11)
+      const servesEarly = () =>
+        world.running.some(({ status, peer }) => status?.serving && (peer?.zab.level ?? 0) < oldestCompatibleLevel)
       assert.ok(world.runFor(20_000, () => servesEarly() || !world.running.includes(leader)))
       assert.equal(servesEarly(), false)
       leader.start()

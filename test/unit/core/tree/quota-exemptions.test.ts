@@ -63,3 +63,22 @@ describe('a queue at its hard quota', () => {
       assert.deepEqual([outcomeOf(operations, 4), outcomeOf(operations, 5)], ['COORD_QUOTA_EXCEEDED', 'ok'])
   })
 })
+
+describe('a nested quota without hard limits', () => {
+  for (const [level, outcome] of [
+    [11, 'create'],
+    [12, 'error'],
+  ] as const)
+    it(`${level === 11 ? 'lifts' : 'keeps'} those of its enclosing quota at level ${level}`, () => {
+      const fixture = new Fixture()
+      fixture.level = level
+      fixture.do(create('/a/b', { parents: true }))
+      for (const [path, limits] of [
+        ['/a/b', { count: 100 }],
+        ['/a', { hardCount: 1 }],
+      ] as const)
+        fixture.do(create(limitsPathOf(path), { data: bytes(formatLimits(limits)), parents: true }))
+      const { result } = fixture.state.apply({ ...stampOf(100), level }, fixture.writeRequest(create('/a/b/c')))
+      assert.equal(result.type, outcome)
+    })
+})
