@@ -97,7 +97,7 @@ describe('a large configuration value @slow', () => {
     const tree = await current.treeCache('/rules')
     const number = await tree.publish({ a: large })
     await tree.publish({ a: 'short' })
-    await assert.rejects((await earlier.treeCache('/rules')).rollback(number), /protected/)
+    await assert.rejects((await earlier.treeCache('/rules')).rollback(number), notKept)
     assert.equal((await coord.getData('/rules/a')).data, 'short')
   })
 })

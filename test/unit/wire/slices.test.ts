@@ -26,13 +26,18 @@ describe('a slice of a snapshot', () => {
     it(`of ${weightMax} bytes is encoded like its records, but creates few of them`, () => {
       const [direct, byRecords] = [packedState().freeze(), packedState().freeze()]
       let created = 0
-      while (!byRecords.isDone) {
-        const chunk = encodeSlice(direct, weightMax, (record) => {
-          created += 1
-          return record
-        })
-        assert.deepEqual(chunk, encodeRecords(byRecords.take(weightMax)))
+      const counting: Parameters<typeof encodeSlice>[0] = {
+        read: (weight, sink) =>
+          direct.read(weight, {
+            ...sink,
+            add: (record) => {
+              created += 1
+              sink.add(record)
+            },
+          }),
       }
+      while (!byRecords.isDone)
+        assert.deepEqual(encodeSlice(counting, weightMax), encodeRecords(byRecords.take(weightMax)))
       assert.deepEqual([direct.isDone, direct.records], [true, direct.total])
       assert.ok(created < direct.total / 2, `${created} of ${direct.total}`)
     })
