@@ -53,7 +53,7 @@ export class Staging {
   #number: number
   #staged: Staged | undefined
 
-  /** @param number - The number of the newest existing checkpoint file. */
+  /** @param number - The highest number that a checkpoint file has had. */
   constructor(files: Files, store: string, number: number) {
     this.#files = files
     this.#store = store

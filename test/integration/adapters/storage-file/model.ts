@@ -89,6 +89,9 @@ export const script: readonly StorageChange[] = [
   { append: [record(15, 3000)] },
   { stage: stage(14, 0, 100), checkpoint: { zxid: 14n, chunks: 1 }, purgeThrough: 14n },
   { append: [record(16, 3000)] },
+  // The daily erasure of a busy member, and then of an idle one, which repeats the zxid.
+  { stage: stage(15, 0, 100), checkpoint: { zxid: 15n, chunks: 1, erases: true }, purgeThrough: 15n },
+  { stage: stage(15, 0, 120), checkpoint: { zxid: 15n, chunks: 1, erases: true }, purgeThrough: 15n },
   { truncateAfter: 0n },
   { append: [record(20, 500)] },
   {

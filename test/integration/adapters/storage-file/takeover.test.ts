@@ -101,8 +101,6 @@ describe('FileStorage when another process takes ownership of the directory', ()
       let operations = 0
       let at = ''
       first.freezesAt = (operation) => {
-        // This delayed rename may fail the new owner's staged checkpoint, so it has a separate test.
-        if (operation.startsWith('rename staging')) return false
         at = `operation ${index} (${operation})`
         return operations++ === index
       }

@@ -1,4 +1,4 @@
-/** Follows the manual's procedures for erasing data from stores. test/interop/archive has the one for the archive. */
+/** Erases data by replacing stores, with the manual's procedure and one at a time. test/interop/archive covers the archive. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { blocksOf } from '../../../repo/docs/pages.ts'
@@ -7,7 +7,8 @@ import { until } from '../../../support/until.ts'
 import { addressAt } from '../../sockets/fixture.ts'
 import { backups, page, runProgram, Service } from './service.ts'
 
-const [canStop = '', status = ''] = blocksOf(page, 'One store at a time', 'sh')
+const canStop = 'npx --no embedded-coord can-stop orders-1 --reserve'
+const status = 'npx --no embedded-coord status'
 const [save = ''] = blocksOf(page, 'All stores at once', 'sh')
 
 async function serviceOf(store: 'file' | 'level', members: number, founders: number): Promise<Service> {
@@ -51,7 +52,7 @@ describe('erasing deleted data', () => {
         )
         await service.stop([number])
         service.moveAside(number)
-        // An operator does not see when the join resolves, so only the page's checks delay the next step.
+        // An operator does not see when the join resolves, so only these checks delay the next step.
         starts.push(service.start([number]))
         await untilStatus(service, new RegExp(`^\\W*orders-${number}\\b.*\\b(leader|follower|observer)\\b`, 'm'))
       }
