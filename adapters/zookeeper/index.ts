@@ -7,7 +7,7 @@
  * - `gateway.ts` listens, `gateway-connection.ts` serves one client, and `translate.ts` maps requests to session calls.
  * - `required-auth.ts` and `client-certificate.ts` authenticate clients.
  * - `diagnostics.ts` and `admin-server.ts` implement four-letter words and the admin endpoint.
- * - `wire-connection.ts` is the client side.
+ * - `wire-connection.ts` is the client side, and `recipes/` has its backends for jobs and rate limits.
  */
 
 export type { ServingCoord as ServedCoord } from '../../lib/api/options/join-options.ts'

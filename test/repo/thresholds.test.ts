@@ -8,7 +8,7 @@ import { smallLimits, smallValues } from '../support/thresholds/table.ts'
 
 const folders = ['api', 'core', 'overviews', 'recipes', 'remote', 'runtime', 'wire']
   .map((name) => `lib/${name}`)
-  .concat(['adapters/storage-file', 'adapters/storage-level', 'adapters/storage-shared'])
+  .concat(['adapters/storage-file', 'adapters/storage-level', 'adapters/storage-shared', 'adapters/zookeeper/recipes'])
 
 const isSize = (name: string) =>
   /(?:Max|Min|AtOnce|Aim|Size|Kept|Chunks|Bytes|Length)$|Per[A-Z]|^(?:short|atOnce)/.test(name) &&

@@ -1,6 +1,6 @@
 /**
  * Rate-limit permits in the legacy format: one TTL node per key, `/limits/<name>/<key>`
- * (recipes/rate-limits/zookeeper/record.ts). While such a node exists, it records every permit of its key, including the
+ * (adapters/zookeeper/recipes). While such a node exists, it records every permit of its key, including the
  * permits that the state machine grants, so legacy and current clients share one limit. The node is deleted once no
  * legacy client has written it for a full period.
  *

@@ -1,7 +1,7 @@
 /** Test cases shared by the rate limit and its znode-based fallback. */
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
-import type { ZooKeeperRateLimit } from '../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
+import type { RateLimit } from '../../../lib/recipes/rate-limits/rate-limit.ts'
 import { leaderFirst } from '../../support/coords.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
@@ -11,7 +11,7 @@ type LimitOf = (
   coord: Pick<Coord<unknown>, 'recipeContext' | 'rateLimit'>,
   name: string,
   options: typeof login,
-) => Pick<ZooKeeperRateLimit, 'take' | 'tryTake' | 'giveBack' | 'reset' | 'status'>
+) => RateLimit
 
 /** Returns the highest number of permits used in any window of `perMs`. */
 export function mostIn(times: readonly number[], perMs: number): number {

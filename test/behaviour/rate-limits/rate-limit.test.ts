@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { ZooKeeperRateLimit } from '../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { leaderFirst } from '../../support/coords.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { zooKeeperLimit } from '../../support/zookeeper-backends.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { login, mostIn, rateLimitCases } from './rate-limit-cases.ts'
 
@@ -216,7 +216,7 @@ describe('a rate limit', () => {
   it('still counts permits granted by the znode-based fallback after switching to the native implementation', async () => {
     await using ensemble = await createTestEnsemble({ size: 2 })
     const [a, b] = ensemble.coords
-    const earlier = new ZooKeeperRateLimit(a.recipeContext(), 'login', login)
+    const earlier = zooKeeperLimit(a.recipeContext(), 'login', login)
     const limit = b.rateLimit('login', login)
     for (const _ of [1, 2, 3]) await ensemble.until(earlier.take('ann'))
     const answers: boolean[] = []

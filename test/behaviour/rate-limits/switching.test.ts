@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { RateLimit } from '../../../lib/recipes/rate-limits/rate-limit.ts'
-import { ZooKeeperRateLimit } from '../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { leaderFirst, leaderOf } from '../../support/coords.ts'
 import { codeOf } from '../../support/outcomes.ts'
+import { zooKeeperLimit } from '../../support/zookeeper-backends.ts'
 import { VirtualFleet } from '../remote-clients/fleet.ts'
 
 const options = { limit: 100_000, perMs: 3_600_000, window: 'fixed' } as const
@@ -107,7 +107,7 @@ describe('a rate limit call that a test awaits without advancing the clock', () 
       const began = ensemble.now
       for (const method of methods) assert.equal(await codeOf(limit[method]('ann')), 'COORD_NO_QUORUM')
       assert.equal(await codeOf(answer.giveBack()), 'COORD_NO_QUORUM')
-      const fallback = new ZooKeeperRateLimit(own.recipeContext(), 'fallback', { limit: 5, perMs: 1000 })
+      const fallback = zooKeeperLimit(own.recipeContext(), 'fallback', { limit: 5, perMs: 1000 })
       assert.equal(await codeOf(fallback.tryTake('ann')), 'COORD_NO_QUORUM')
       assert.equal(ensemble.now, began)
     })

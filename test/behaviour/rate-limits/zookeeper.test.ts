@@ -1,17 +1,17 @@
 /** The rate limit that is built from znodes, because ZooKeeper's servers cannot decide permits. */
 import assert from 'node:assert/strict'
-import { ZooKeeperRateLimit } from '../../../lib/recipes/rate-limits/zookeeper/rate-limit.ts'
 import { leaderFirst } from '../../support/coords.ts'
+import { zooKeeperLimit } from '../../support/zookeeper-backends.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { mostIn, rateLimitCases } from './rate-limit-cases.ts'
 
 describe("the rate limit for ZooKeeper's servers", () => {
-  rateLimitCases((coord, name, options) => new ZooKeeperRateLimit(coord.recipeContext(), name, options))
+  rateLimitCases((coord, name, options) => zooKeeperLimit(coord.recipeContext(), name, options))
 
   it('reports to each call of a burst what remained after its own permit', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
-    const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 3, perMs: 60_000 })
-    const answers = await ensemble.until(Promise.all([1, 2, 3, 4].map(() => limit.use('ann', 1, 3, undefined))))
+    const limit = zooKeeperLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 3, perMs: 60_000 })
+    const answers = await ensemble.until(Promise.all([1, 2, 3, 4].map(() => limit.use('ann'))))
     assert.deepEqual(
       answers.map(({ isGranted, remaining, resetMs }) => `${isGranted} ${remaining} ${resetMs >= 60_000}`),
       ['true 2 true', 'true 1 true', 'true 0 true', 'false 0 true'],
@@ -25,7 +25,7 @@ describe("the rate limit for ZooKeeper's servers", () => {
     for (let call = 0; call < 150; call += 1) {
       // The context of another owner shares no prefetched permits.
       const context = { ...ensemble.coords[0].recipeContext(), owner: {} }
-      if (await ensemble.until(new ZooKeeperRateLimit(context, 'api', options).tryTake('ann'))) times.push(ensemble.now)
+      if (await ensemble.until(zooKeeperLimit(context, 'api', options).tryTake('ann'))) times.push(ensemble.now)
       await ensemble.advance(20)
     }
     assert.equal(mostIn(times, options.perMs), options.limit)
@@ -37,7 +37,7 @@ describe("the rate limit for ZooKeeper's servers", () => {
     const times: number[] = []
     for (let call = 0; call < 230; call += 1) {
       const context = { ...ensemble.coords[0].recipeContext(), owner: {} }
-      if (await ensemble.until(new ZooKeeperRateLimit(context, 'api', options).tryTake('ann'))) times.push(ensemble.now)
+      if (await ensemble.until(zooKeeperLimit(context, 'api', options).tryTake('ann'))) times.push(ensemble.now)
       if (call < 105) await ensemble.advance(600)
     }
     // A permit counts for a second longer than the period, which holds back two of the earlier calls' permits.
@@ -46,9 +46,9 @@ describe("the rate limit for ZooKeeper's servers", () => {
 
   it('does not count expired permits in its answer to the first call after a pause', async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
-    const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 5, perMs: 1000 })
+    const limit = zooKeeperLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 5, perMs: 1000 })
     for (let call = 0; call < 3; call += 1) {
-      const { remaining, resetMs } = await ensemble.until(limit.use('ann', 1, 5, undefined))
+      const { remaining, resetMs } = await ensemble.until(limit.use('ann'))
       assert.deepEqual([remaining, resetMs >= 1000], [4, true])
       await ensemble.advance(3000)
     }
@@ -58,7 +58,7 @@ describe("the rate limit for ZooKeeper's servers", () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
     const context = ensemble.coords[0].recipeContext()
     const take = (limit: number): Promise<boolean> =>
-      new ZooKeeperRateLimit(context, 'api', { limit, perMs: 60_000 }).tryTake('ann')
+      zooKeeperLimit(context, 'api', { limit, perMs: 60_000 }).tryTake('ann')
     for (let call = 0; call < 4; call += 1) await ensemble.until(take(100))
     assert.equal(await ensemble.until(take(2)), false)
     await ensemble.advance(2000)
@@ -67,14 +67,14 @@ describe("the rate limit for ZooKeeper's servers", () => {
     assert.deepEqual(await ensemble.until(Promise.all([take(100), take(2)])), [true, false])
   })
 
-  for (const isFixed of [false, true])
-    it(`refunds nothing for a call whose permit has expired (${isFixed ? 'fixed' : 'sliding'} window)`, async () => {
+  for (const window of ['sliding', 'fixed'] as const)
+    it(`refunds nothing for a call whose permit has expired (${window} window)`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1 })
       const context = ensemble.coords[0].recipeContext()
-      const limit = new ZooKeeperRateLimit(context, 'api', { limit: 1, perMs: 1000, isFixed })
-      const slow = await ensemble.until(limit.use('ann', 1, 1, undefined))
+      const limit = zooKeeperLimit(context, 'api', { limit: 1, perMs: 1000, window })
+      const slow = await ensemble.until(limit.use('ann'))
       await ensemble.advance(1500)
-      const fast = await ensemble.until(limit.use('ann', 1, 1, undefined))
+      const fast = await ensemble.until(limit.use('ann'))
       await ensemble.until(slow.giveBack())
       assert.deepEqual([fast.isGranted, await ensemble.until(limit.tryTake('ann'))], [true, false])
       await ensemble.until(fast.giveBack())
@@ -83,9 +83,9 @@ describe("the rate limit for ZooKeeper's servers", () => {
 
   it("refunds a call's own permit, so that a later call still counts for a whole period", async () => {
     await using ensemble = await createTestEnsemble({ size: 1 })
-    const limit = new ZooKeeperRateLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 2, perMs: 10_000 })
+    const limit = zooKeeperLimit(ensemble.coords[0].recipeContext(), 'api', { limit: 2, perMs: 10_000 })
     const take = (): Promise<boolean> => ensemble.until(limit.tryTake('ann'))
-    const early = await ensemble.until(limit.use('ann', 1, 2, undefined))
+    const early = await ensemble.until(limit.use('ann'))
     await ensemble.advance(9000)
     await take()
     await ensemble.until(early.giveBack())
@@ -97,8 +97,8 @@ describe("the rate limit for ZooKeeper's servers", () => {
     it(`enforces two limits that share a name but differ in period (${order})`, async () => {
       await using ensemble = await createTestEnsemble({ size: 1 })
       const context = ensemble.coords[0].recipeContext()
-      const burst = new ZooKeeperRateLimit(context, 'api', { limit: 1, perMs: 1000 })
-      const hourly = new ZooKeeperRateLimit(context, 'api', { limit: 5, perMs: 3_600_000 })
+      const burst = zooKeeperLimit(context, 'api', { limit: 1, perMs: 1000 })
+      const hourly = zooKeeperLimit(context, 'api', { limit: 5, perMs: 3_600_000 })
       const [first, second] = order === 'shorter period first' ? [burst, hourly] : [hourly, burst]
       let passed = 0
       for (let attempt = 0; attempt < 12; attempt += 1) {
@@ -122,11 +122,11 @@ describe('a fixed window of the znode-based rate limit', () => {
   async function start(perMs: number) {
     const ensemble = await createTestEnsemble({ size: 3, seed: 1 })
     const coords = leaderFirst(ensemble.coords)
-    const limiterOf = (index: 0 | 1 | 2, options = { limit, perMs, isFixed: true }): ZooKeeperRateLimit =>
-      new ZooKeeperRateLimit(coords[index].recipeContext(), 'api', options)
+    const limiterOf = (index: 0 | 1 | 2, options = { limit, perMs, window: 'fixed' as const }) =>
+      zooKeeperLimit(coords[index].recipeContext(), 'api', options)
     /** Makes a request in one of the processes, and returns its number in the window. */
     const hit = async (index: 0 | 1 | 2): Promise<number> =>
-      limit - (await ensemble.until(limiterOf(index).use('ann', 1, limit, undefined))).remaining
+      limit - (await ensemble.until(limiterOf(index).use('ann'))).remaining
     return { ensemble, coords, limiterOf, hit, [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose]() }
   }
 
@@ -149,7 +149,7 @@ describe('a fixed window of the znode-based rate limit', () => {
   it('notices a refund and a reset by another process', async () => {
     await using stage = await start(60_000)
     const { ensemble, limiterOf } = stage
-    const three = { limit: 3, perMs: 60_000, isFixed: true }
+    const three = { limit: 3, perMs: 60_000, window: 'fixed' as const }
     const take = (): Promise<boolean> => ensemble.until(limiterOf(0, three).tryTake('ann'))
     assert.deepEqual([await take(), await take(), await take(), await take()], [true, true, true, false])
     await ensemble.advance(20_000)

@@ -1,7 +1,6 @@
 /** Processes of different releases share one rate limit. */
 import assert from 'node:assert/strict'
-import { connect } from '../../../adapters/clients/client.ts'
-import { serveClients } from '../../../adapters/clients/index.ts'
+import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { lastRelease, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -28,11 +27,10 @@ it('a rate limit keeps its count through a rolling upgrade', async () => {
   }
 })
 
-it('a client that counts as on ZooKeeper shares its rate limit with a member', async () => {
+it('a client of the gateway shares its rate limit with a member', async () => {
   await using coord = await joinEnsemble()
-  await using server = await serveClients(coord, { port: 0 })
-  await using client = await connect(server.address)
-  Object.defineProperty(client.session, 'level', { value: 0 })
+  await using server = await serveZooKeeper(coord, { port: 0 })
+  await using client = await connectZooKeeper(`127.0.0.1:${server.port}`)
   const granted = [await take(client)]
   for (let count = 0; count < 6; count += 1) granted.push(await take(coord))
   await client.sync()

@@ -1,6 +1,6 @@
 /**
- * The stage that runs recipe tests on Apache ZooKeeper. Each client uses `connectZooKeeper` with its own server,
- * through a link that can be cut, and each test has its own subtree.
+ * The stage that runs recipe tests on Apache ZooKeeper or our gateway. Each client uses `connectZooKeeper` with its own
+ * server, through a link that can be cut, and each test has its own subtree.
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,9 +19,11 @@ const quietMaxMs = 250
 /** The timeout of a session that a test lets expire. All other sessions get `longSessionMs`. */
 const shortSessionMs = 3_000
 
+type Server = Pick<ZooKeeperServer, 'port'>
+
 interface Place<V> {
   readonly link: FaultyProxy
-  readonly server: ZooKeeperServer
+  readonly server: Server
   readonly client: Client<V>
 }
 
@@ -29,11 +31,11 @@ class ZooKeeperStage<S extends number, V> implements Stage<S, V> {
   readonly isVirtual = false
   readonly memberOptions: readonly string[]
   readonly #places: Place<V>[]
-  readonly #enter: (server: ZooKeeperServer) => Promise<Place<V>>
+  readonly #enter: (server: Server) => Promise<Place<V>>
   readonly #crashed = new Set<Client<V>>()
   readonly #expiries: Promise<void>[] = []
 
-  constructor(places: Place<V>[], enter: (server: ZooKeeperServer) => Promise<Place<V>>) {
+  constructor(places: Place<V>[], enter: (server: Server) => Promise<Place<V>>) {
     this.#places = places
     this.#enter = enter
     this.memberOptions = places.map((_, index) => 'abc'[index] as string)
@@ -139,7 +141,7 @@ class ZooKeeperStage<S extends number, V> implements Stage<S, V> {
 }
 
 /** Returns a factory for stages on the given servers. */
-export function stagesOn(servers: () => readonly ZooKeeperServer[]): OpenStage {
+export function stagesOn(servers: () => readonly Server[]): OpenStage {
   let count = 0
   return async <const S extends number, const E extends ValueEncoding>(
     options: StageOptions<S, E> = {},
@@ -148,7 +150,7 @@ export function stagesOn(servers: () => readonly ZooKeeperServer[]): OpenStage {
     const { size = 3, valueEncoding = 'view' } = options
     count += 1
     const root = `/stage-${count}`
-    const enter = async (server: ZooKeeperServer, index?: number): Promise<Place<ValueOf<E>>> => {
+    const enter = async (server: Server, index?: number): Promise<Place<ValueOf<E>>> => {
       const link = await FaultyProxy.to(server.port)
       const servers = `127.0.0.1:${link.port}${root}`
       const client = await connectZooKeeper(servers, {

@@ -3,10 +3,12 @@ import { configurationCases } from './configuration.ts'
 import { coordinationCases } from './coordination.ts'
 import { deletedCases, foldersCases, othersNodesCases } from './deleted.ts'
 import { electionCases } from './election.ts'
+import { jobsBackendCases } from './jobs.ts'
 import { lockCases } from './lock.ts'
 import { lockStatusCases } from './lock-status.ts'
 import { presenceCases } from './presence.ts'
 import { queueCases } from './queue.ts'
+import { limitBackendCases } from './rate-limit.ts'
 import { scheduleCases } from './schedule.ts'
 import { viewCases } from './views.ts'
 import { workersCases } from './workers.ts'
@@ -26,4 +28,6 @@ export function recipeCases(open: OpenStage): void {
   presenceCases(open)
   viewCases(open)
   workersCases(open)
+  jobsBackendCases(open)
+  limitBackendCases(open)
 }

@@ -8,9 +8,9 @@
  *
  * Each period counts its own permits. The top level has those of the last writer's period, and `others` has the rest.
  */
-import { isObject } from '../../../api/options/checks.ts'
-import { minOf } from '../../../base/arrays.ts'
-import { fromJson, toJson } from '../../common/json.ts'
+import { isObject } from '../../../lib/api/options/checks.ts'
+import { minOf } from '../../../lib/base/arrays.ts'
+import { fromJson, toJson } from '../../../lib/recipes/common/json.ts'
 
 /** The number of permits used during a time range. */
 export interface Slice {

@@ -1,6 +1,6 @@
 /** Which recorded permits of a rate limit still count. */
 import assert from 'node:assert/strict'
-import { countingAt, joined } from '../../../../lib/recipes/rate-limits/zookeeper/record.ts'
+import { countingAt, joined } from '../../../../adapters/zookeeper/recipes/limit-record.ts'
 
 const perMs = 1000
 

@@ -1,7 +1,7 @@
 /**
  * The client-side rate limiter, used on ZooKeeper servers.
  *
- * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (record.ts). If the window has room, a
+ * Each key has a TTL node, `/limits/<name>/<key>`, that records permit usage (limit-record.ts). If the window has room, a
  * process takes permits by updating that node with compare-and-set. One write obtains permits for all waiting callers
  * in the process.
  *
@@ -10,25 +10,25 @@
  * express-rate-limit reads its permits as the exact number of requests.
  */
 
-import type { RecipeContext } from '../../../api/recipe-context.ts'
-import { Limiter } from '../../../api/waiting/limiter.ts'
-import { backoffMs } from '../../../base/backoff.ts'
-import { CoordError, ignoring } from '../../../base/errors.ts'
-import { throwIfAborted } from '../../../system/aborts.ts'
-import { untilAborted } from '../../../system/bounded-waits.ts'
-import { sleep } from '../../../system/sleep.ts'
-import { isOutage } from '../../common/failures.ts'
-import { hasEnded } from '../../common/lifetime.ts'
-import { deleteIfExists, readNode, type Stat } from '../../common/nodes.ts'
-import type { HandleOptions } from '../../common/options.ts'
-import { createIn } from '../../common/parents.ts'
-import { absolutePath, below, encodedName, nameOf, nodeName, parentOf } from '../../common/paths.ts'
-import { noQuorumError } from '../../common/quorum.ts'
-import { retryAcrossSessions } from '../../common/retries.ts'
-import { replaceData, replaceNode } from '../../common/rewrite.ts'
-import { backOff } from '../../common/waiting.ts'
-import type { RateLimitAnswer } from '../limit-calls.ts'
-import { isSwitching, untilSwitched } from '../switching.ts'
+import type { RecipeContext } from '../../../lib/api/recipe-context.ts'
+import { Limiter } from '../../../lib/api/waiting/limiter.ts'
+import { backoffMs } from '../../../lib/base/backoff.ts'
+import { CoordError, ignoring } from '../../../lib/base/errors.ts'
+import { isOutage } from '../../../lib/recipes/common/failures.ts'
+import { hasEnded } from '../../../lib/recipes/common/lifetime.ts'
+import { deleteIfExists, readNode, type Stat } from '../../../lib/recipes/common/nodes.ts'
+import { createIn } from '../../../lib/recipes/common/parents.ts'
+import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { noQuorumError } from '../../../lib/recipes/common/quorum.ts'
+import { retryAcrossSessions } from '../../../lib/recipes/common/retries.ts'
+import { replaceData, replaceNode } from '../../../lib/recipes/common/rewrite.ts'
+import { backOff } from '../../../lib/recipes/common/waiting.ts'
+import type { LimitBackend, LimitDefinition } from '../../../lib/recipes/rate-limits/limit-backend.ts'
+import type { RateLimitAnswer } from '../../../lib/recipes/rate-limits/limit-calls.ts'
+import { isSwitching, untilSwitched } from '../../../lib/recipes/rate-limits/switching.ts'
+import { throwIfAborted } from '../../../lib/system/aborts.ts'
+import { untilAborted } from '../../../lib/system/bounded-waits.ts'
+import { sleep } from '../../../lib/system/sleep.ts'
 import {
   countingAt,
   encodeRecord,
@@ -41,25 +41,7 @@ import {
   validMsMax,
   without,
   withoutFuture,
-} from './record.ts'
-
-export interface RateLimitOptions {
-  /** The number of permits per key and period. */
-  readonly limit: number
-  /** The length of a period, in milliseconds. */
-  readonly perMs: number
-  /** Whether the window is fixed instead of sliding. */
-  readonly isFixed?: boolean
-}
-
-export interface RateLimitStatus {
-  /** The number of permits currently available. */
-  readonly remaining: number
-  /** Milliseconds until a permit is available, or 0 if a permit is available now. */
-  readonly retryAfterMs: number
-  /** Milliseconds until more permits become available, or 0 if no permits are in use. */
-  readonly resetMs: number
-}
+} from './limit-record.ts'
 
 /**
  * The safety margin by which a node's TTL exceeds the rate limit period, to tolerate adjustments of the leader's clock.
@@ -75,8 +57,10 @@ const nothing: LastGrant = { validMs: 0, uses: 0 }
 
 type Change = Pick<Stat, 'mtime' | 'mzxid'>
 
+type Status = Pick<RateLimitAnswer, 'remaining' | 'resetMs'>
+
 interface Answer extends Omit<RateLimitAnswer, 'giveBack'> {
-  /** When the permit was recorded, on the leader's clock. */
+  /** When the permit was recorded, on the leader's clock. A denial has none. */
   readonly grantedAt?: number
 }
 
@@ -167,7 +151,7 @@ class Key {
   }
 
   /** Takes a permit if one is available. */
-  async use(options: RateLimitOptions, signal: AbortSignal | undefined): Promise<Answer> {
+  async use(options: LimitDefinition, signal: AbortSignal | undefined): Promise<Answer> {
     this.#requesting += 1
     try {
       for (;;) {
@@ -195,7 +179,7 @@ class Key {
   }
 
   /** Waits for a permit. Callers within one process are served in FIFO order. */
-  async waitForUse(options: RateLimitOptions, signal: AbortSignal | undefined): Promise<void> {
+  async waitForUse(options: LimitDefinition, signal: AbortSignal | undefined): Promise<void> {
     this.#queued += 1
     const wait = async (): Promise<void> => {
       for (let failures = 0; ; ) {
@@ -219,7 +203,7 @@ class Key {
   }
 
   /** Refunds one permit. Concurrent refunds are batched into one write. */
-  async giveBack({ perMs }: RateLimitOptions, grantedAt: number): Promise<void> {
+  async giveBack({ perMs }: LimitDefinition, grantedAt: number): Promise<void> {
     this.#refunded.push(grantedAt)
     this.#refunding ??= this.#forgetUses(perMs).finally(() => {
       this.#refunding = undefined
@@ -255,11 +239,11 @@ class Key {
   }
 
   /**
-   * Returns the key's remaining permits and retry delay. If there is no recent sample of the leader's clock, this
+   * Returns the key's remaining permits and reset delay. If there is no recent sample of the leader's clock, this
    * method uses the local clock, and so compares the wall clocks of two machines. Clock skew can then distort the
    * reported status, but cannot violate the limit, because this method grants no permits.
    */
-  async status({ limit, perMs, isFixed }: RateLimitOptions): Promise<RateLimitStatus> {
+  async status({ limit, perMs, isFixed }: LimitDefinition): Promise<Status> {
     const found = await this.#read()
     const now = this.#context.clock.now()
     const mtime = found.stat?.mtime ?? 0
@@ -267,8 +251,7 @@ class Key {
     const counting = countingAt(found.usage.get(perMs) ?? [], leaderNow, perMs, isFixed)
     const own = now < this.#until ? this.#left : 0
     const remaining = Math.max(0, limit - usesOf(counting)) + own
-    const resetMs = resetMsAt(counting, leaderNow, perMs, isFixed)
-    return { remaining, retryAfterMs: remaining > 0 ? 0 : resetMs, resetMs }
+    return { remaining, resetMs: resetMsAt(counting, leaderNow, perMs, isFixed) }
   }
 
   #useLeft(): boolean {
@@ -279,7 +262,7 @@ class Key {
   }
 
   /** Obtains a batch of permits. If none is free, resolves with the milliseconds to wait. */
-  async #refill({ limit, perMs, isFixed = false }: RateLimitOptions): Promise<number | undefined> {
+  async #refill({ limit, perMs, isFixed }: LimitDefinition): Promise<number | undefined> {
     const { clock } = this.#context
     for (let conflicts = 0; ; conflicts += 1) {
       if (conflicts > 1) await sleep(clock, this.#context.random() * backoffMs({ first: 1, max: 100 }, conflicts))
@@ -355,60 +338,51 @@ class Key {
 }
 
 /** A rate limit implemented on plain znodes: `limit` permits per key and window of `perMs`, across all processes. */
-export class ZooKeeperRateLimit {
+export class ZooKeeperRateLimit implements LimitBackend {
   readonly #context: RecipeContext
-  readonly #parent: string
-  readonly #options: RateLimitOptions
+  readonly #definition: LimitDefinition
 
-  constructor(context: RecipeContext, name: string, options: RateLimitOptions) {
-    this.#parent = below(absolutePath(context, '/limits'), nodeName('the rate limit name', name))
+  constructor(context: RecipeContext, definition: LimitDefinition) {
     this.#context = context
-    this.#options = options
+    this.#definition = definition
   }
 
-  /** Implements `RateLimit.use`. Only one permit per call is supported. */
-  async use(key: string, uses: number, limit: number, signal: AbortSignal | undefined): Promise<RateLimitAnswer> {
+  /** Only one permit per call is supported. */
+  async use(name: string, uses: number, limit: number, signal: AbortSignal | undefined): Promise<RateLimitAnswer> {
     if (uses > 1) throw new CoordError('COORD_UNIMPLEMENTED', 'the uses option must be 1 on ZooKeeper servers')
+    const options = { ...this.#definition, limit: Math.max(1, limit) }
+    const key = this.#keyOf(name, options)
     const { isGranted, remaining, resetMs, grantedAt }: Answer =
-      limit > 0
-        ? await this.#keyOf(key).use(this.#options, signal)
-        : { ...(await this.status(key)), isGranted: false, remaining: 0 }
-    let isBack = !isGranted
+      limit > 0 ? await key.use(options, signal) : { ...(await key.status(options)), isGranted: false, remaining: 0 }
+    let isBack = false
     const refund = async (): Promise<void> => {
-      if (isBack) return
+      if (isBack || grantedAt === undefined) return
       isBack = true
-      await this.giveBack(key, grantedAt)
+      await this.#keyOf(name, options).giveBack(options, grantedAt)
     }
     return { isGranted, remaining, resetMs, giveBack: refund }
   }
 
-  /** Takes a permit if available, and resolves with whether it did. Rejects without a quorum. */
-  async tryTake(key: string, options: HandleOptions = {}): Promise<boolean> {
-    return (await this.#keyOf(key).use(this.#options, options.signal)).isGranted
+  take(name: string, signal: AbortSignal | undefined): Promise<void> {
+    return this.#keyOf(name).waitForUse(this.#definition, signal)
   }
 
-  /** Waits for a permit and takes it. Calls without a key share a default key. */
-  async take(key = 'all', options: HandleOptions = {}): Promise<void> {
-    await this.#keyOf(key).waitForUse(this.#options, options.signal)
+  /** Refunds the newest permit of a key. */
+  giveBack(name: string): Promise<void> {
+    return this.#keyOf(name).giveBack(this.#definition, Number.POSITIVE_INFINITY)
   }
 
-  /** Refunds one permit of a key, by default the newest. */
-  async giveBack(key = 'all', grantedAt: number = Number.POSITIVE_INFINITY): Promise<void> {
-    await this.#keyOf(key).giveBack(this.#options, grantedAt)
-  }
-
-  /** Refunds all permits of a key. */
-  async reset(key = 'all'): Promise<void> {
-    await this.#keyOf(key).reset()
+  reset(name: string): Promise<void> {
+    return this.#keyOf(name).reset()
   }
 
   /** Returns the status of a key from the local replica, which may be slightly stale. */
-  async status(key = 'all'): Promise<RateLimitStatus> {
-    return this.#keyOf(key).status(this.#options)
+  status(name: string): Promise<Status> {
+    return this.#keyOf(name).status(this.#definition)
   }
 
-  #keyOf(key: string): Key {
-    const path = below(this.#parent, encodedName('the rate limit key', key))
+  #keyOf(name: string, { path: parent, limit, perMs, isFixed } = this.#definition): Key {
+    const path = below(parent, name)
     const { clock, owner } = this.#context
     const known = knownOf.get(owner) ?? { time: new LeaderTime(), keys: new Map<string, Key>(), sweptAt: clock.now() }
     knownOf.set(owner, known)
@@ -418,7 +392,6 @@ export class ZooKeeperRateLimit {
       for (const [id, state] of known.keys) if (state.isIdle(now)) known.keys.delete(id)
     }
     // Calls share their batches of permits only if the same limit applies to them.
-    const { limit, perMs, isFixed = false } = this.#options
     const id = `${limit} ${perMs} ${isFixed} ${path}`
     const state = known.keys.get(id) ?? new Key(this.#context, path, known.time)
     known.keys.set(id, state)

@@ -1,0 +1,4 @@
+import { limitBackendCases } from '../recipes/cases/rate-limit.ts'
+import { openVirtualStage } from '../recipes/virtual-stage.ts'
+
+limitBackendCases(openVirtualStage)

@@ -1,0 +1,10 @@
+/** Runs the backends for ZooKeeper's servers on any client, for example on the virtual clock. */
+import { zooKeeperBackends } from '../../adapters/zookeeper/recipes/backends.ts'
+import type { RecipeContext } from '../../lib/api/recipe-context.ts'
+import { RateLimit, type RateLimitOptions } from '../../lib/recipes/rate-limits/rate-limit.ts'
+
+export const withZooKeeperBackends = <V>(context: RecipeContext<V>): RecipeContext<V> =>
+  Object.create(context, { backends: { value: zooKeeperBackends } })
+
+export const zooKeeperLimit = (context: RecipeContext, name: string, options: RateLimitOptions): RateLimit =>
+  new RateLimit(withZooKeeperBackends(context), name, options)
