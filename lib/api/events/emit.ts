@@ -23,6 +23,20 @@ export function asListener<A extends readonly unknown[]>(
   return (...args) => callListener(bound, ...args)
 }
 
+/**
+ * Whether a function that was told to stop has thrown only because of that. Libraries wrap the signal's reason, or throw
+ * their own error for it.
+ */
+export function isAbort(error: unknown, depth = 0): boolean {
+  const { cause, errors, code, name, message, constructor: kind } = Object(error) as Record<string, unknown>
+  if (code === 'COORD_LOCK_LOST' || code === 'COORD_CLOSED' || code === 'ERR_STREAM_PREMATURE_CLOSE') return true
+  if ([name, Object(kind).name].some((one) => typeof one === 'string' && /Abort|Cancel/.test(one))) return true
+  const inner: readonly unknown[] = Array.isArray(errors) ? errors : cause === undefined ? [] : [cause]
+  if (inner.length > 0 && depth < 5) return inner.every((one) => isAbort(one, depth + 1))
+  const text = typeof error === 'string' ? error : message
+  return typeof text === 'string' && /^(\w+ ){0,3}(aborted|cancell?ed)\.?$/i.test(text)
+}
+
 /** By emitter: the error with which its function was first aborted. */
 const firstAborts = new WeakMap<object, Error>()
 
@@ -32,11 +46,11 @@ const firstAborts = new WeakMap<object, Error>()
  * shutdown aborts only once.
  */
 function isStop(emitter: object, error: unknown, wasStopped: boolean): boolean {
+  if (wasStopped) return isAbort(error)
   const { code, cause } = Object(error) as { readonly code?: unknown; readonly cause?: unknown }
   if (code !== 'ABORT_ERR') return code === 'COORD_LOCK_LOST'
   const reason = Object(cause) as Error & { readonly code?: unknown }
-  if (wasStopped || reason.message === undefined || reason.name === 'AbortError' || reason.code === 'COORD_LOCK_LOST')
-    return true
+  if (reason.message === undefined || reason.name === 'AbortError' || reason.code === 'COORD_LOCK_LOST') return true
   if (reason.name === 'TimeoutError' || reason.code === 'COORD_TIMEOUT') return false
   if (!firstAborts.has(emitter)) firstAborts.set(emitter, reason)
   return firstAborts.get(emitter) === reason

@@ -7,19 +7,6 @@ import type { QueueNodes } from './queue-nodes.ts'
 import { type Handover, keyIn, positionsIn, type Unchecked } from './records/step-records.ts'
 import { StepHistory } from './step-history.ts'
 
-/**
- * Whether a job's own replacement comes too late, because the job has been cancelled or replaced by another submission.
- * A repeated submission finds its own key, and is not late.
- */
-export function isLateHandover(
-  handover: Unchecked<Handover> | undefined,
-  job: Znode | undefined,
-  replacement: Uint8Array,
-): boolean {
-  const { key, isOwn } = handover ?? {}
-  return isOwn === true && (job === undefined || ![key, keyIn(replacement)].includes(keyIn(job.data)))
-}
-
 /** Returns the entries of the events that the job has not read. Call this before the job's value is replaced. */
 export function findUnreadEvents(
   queue: QueueNodes,

@@ -172,6 +172,13 @@ describe('a retry that a failing worker has left to the others', () => {
     await queue.untilEnded(80, 61_000)
   })
 
+  it("takes no turn of the queue's rate when a failing worker returns it unstarted @slow", async () => {
+    await using queue = await open(kinds['jobs'] as Kind, 20, 3, (worker) => worker === 2)
+    await queue.ensemble.until(queue.ensemble.coords[0].jobs('mails').setLimits({ rate: { limit: 10, perMs: 1000 } }))
+    await queue.submit(300)
+    await queue.untilEnded(300, 110_000)
+  })
+
   it('soon starts on a healthy worker after a crash, however long the other has been failing @slow', async () => {
     await using ensemble = await createTestEnsemble({ size: 3, seed: 1, valueEncoding: 'json' })
     const [a, b, c] = ensemble.coords

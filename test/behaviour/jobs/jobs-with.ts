@@ -5,11 +5,19 @@ import { Jobs } from '../../../lib/recipes/jobs/jobs.ts'
 /** The queue `mails` through a session in which some properties are replaced. */
 export function jobsWith(coord: Coord<unknown>, replaced: object): Jobs<unknown> {
   const context = coord.recipeContext()
-  const session = new Proxy(context.session, {
-    get: (target, key) => {
-      const value: unknown = Reflect.get(key in replaced ? replaced : target, key)
-      return typeof value === 'function' ? value.bind(target) : value
-    },
-  })
-  return new Jobs(Object.create(context, { session: { value: session } }) as RecipeContext, 'mails')
+  const proxies = new WeakMap<object, object>()
+  const get = (): object => {
+    const { session } = context
+    const proxy =
+      proxies.get(session) ??
+      new Proxy(session, {
+        get: (target, key) => {
+          const value: unknown = Reflect.get(key in replaced ? replaced : target, key)
+          return typeof value === 'function' ? value.bind(target) : value
+        },
+      })
+    proxies.set(session, proxy)
+    return proxy
+  }
+  return new Jobs(Object.create(context, { session: { get } }) as RecipeContext, 'mails')
 }

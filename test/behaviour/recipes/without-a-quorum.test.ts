@@ -135,7 +135,7 @@ const others = [
   'Client.isWorking',
   'Client.hasUnansweredCall',
   'Election.isWorking',
-  'Held.hasSignal',
+  'Held.isHandingOver',
   'Held.hasToldEnd',
   'Held.isOwned',
   'Lock.isWorking',

@@ -426,9 +426,8 @@ describe('a job that replaces itself', () => {
       assert.deepEqual([await result(), ...warnings.map((warning) => Reflect.get(warning, 'code'))], expected)
     })
 
-  test('causes a warning if it undoes a cancellation without the signal', async (ensemble) => {
-    const warnings = await warningsDuring(async () => void (await cancelDuringRenewal(ensemble, 300, false)))
-    assert.match(`${warnings[0]?.message}`, /job x .* was cancelled, but was submitted again/)
+  test('goes on if it has cancelled itself, and passes no signal', async (ensemble) => {
+    assert.deepEqual(await cancelDuringRenewal(ensemble, 300, false), [1, 2])
   })
 })
 

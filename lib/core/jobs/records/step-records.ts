@@ -164,6 +164,19 @@ export function splitHandover(data: Uint8Array): { readonly job: Uint8Array; rea
   return handover === undefined || job.length > dataBytesMax ? { job: data } : { job, handover: Object(handover) }
 }
 
+/**
+ * Whether a job's own replacement comes too late, because the job has been cancelled or replaced by another submission.
+ * A repeated submission finds its own key, and is not late.
+ */
+export function isLateHandover(
+  handover: Unchecked<Handover> | undefined,
+  job: { readonly data: Uint8Array | undefined } | undefined,
+  replacement: Uint8Array,
+): boolean {
+  const { key, isOwn } = handover ?? {}
+  return isOwn === true && (job === undefined || ![key, keyIn(replacement)].includes(keyIn(job.data)))
+}
+
 export const parseEntry = (data: Uint8Array | undefined): Unchecked<StepRecord & { hasValue: true }> => recordIn(data)
 
 /** Builds the entry of an event from the data that `job.send` has sent. `isSentEvent` relies on its first field. */

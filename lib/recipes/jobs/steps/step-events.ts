@@ -1,6 +1,6 @@
 /**
  * Decides which events a run has read, so that the others are carried over when the job replaces itself
- * (step-handover.ts).
+ * (../own-job.ts).
  *
  * The loser of a race cannot be distinguished from a handler that sets a flag, and a flag may never be checked. In
  * doubt, an event therefore counts as unread: the next round may receive it again, but it is not lost.

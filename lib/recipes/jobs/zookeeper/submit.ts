@@ -2,12 +2,14 @@
 
 import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
 import { Limiter } from '../../../api/waiting/limiter.ts'
-import { CoordError, hasCode } from '../../../base/errors.ts'
-import { findNow } from '../../common/nodes.ts'
+import { CoordError, hasCode, ignoring } from '../../../base/errors.ts'
+import { isLateHandover, splitHandover } from '../../../core/jobs/records/step-records.ts'
+import { findNow, readNode } from '../../common/nodes.ts'
 import { childCount, createIn, ensureParent } from '../../common/parents.ts'
 import { below, nameOf, parentOf } from '../../common/paths.ts'
 import { runQueued } from '../../common/quorum.ts'
 import { retryAcrossSessions } from '../../common/retries.ts'
+import type { Submitted } from '../job-writes.ts'
 import type { JobsPaths } from '../jobs-tree.ts'
 
 export interface Submission {
@@ -19,12 +21,6 @@ export interface Submission {
    * exists.
    */
   readonly keptMs: number
-}
-
-export interface Submitted {
-  /** The czxid of the new or existing job with this id. Undefined if the id is still reserved but its job has ended. */
-  readonly czxid: bigint | undefined
-  readonly isNew: boolean
 }
 
 /**
@@ -91,20 +87,31 @@ async function submitIn(
   context: RecipeContext,
   session: RecipeSession,
   { tasks, taken: takenPath }: JobsPaths,
-  { name, data, replaces, keptMs }: Submission,
+  { name, data: sent, replaces, keptMs }: Submission,
   signal: AbortSignal | undefined,
 ): Promise<Submitted> {
   const path = below(tasks, name)
   const taken = below(takenPath, name)
+  const { job: data, handover } = splitHandover(sent)
+  while (handover?.isOwn === true) {
+    await session.sync(path, { signal })
+    const found = await readNode(session, path, { signal })
+    if (found === undefined || isLateHandover(handover, found, data)) return { czxid: 0n, outcome: 'lost' }
+    const { czxid, version } = found.stat
+    const written = await session
+      .multi([{ type: 'setData', path, data, version }], { ifHeld: { path, token: czxid }, signal })
+      .catch(ignoring('COORD_BAD_VERSION', 'COORD_LOCK_LOST'))
+    if (written !== undefined) return { czxid, outcome: 'replaced' }
+  }
   for (;;) {
     try {
       if (keptMs === 0) {
         const { stat } = await createIn(context, session, tasks, name, data, { signal })
-        return { czxid: stat.czxid, isNew: true }
+        return { czxid: stat.czxid, outcome: 'new' }
       }
       const marking = { type: 'create', path: taken, mode: 'persistent-ttl', ttlMs: keptMs } as const
       const [, { stat }] = await session.multi([marking, { type: 'create', path, data }], { signal })
-      return { czxid: stat.czxid, isNew: true }
+      return { czxid: stat.czxid, outcome: 'new' }
     } catch (error) {
       if (hasCode(error, 'COORD_NO_NODE')) {
         for (const node of [taken, path]) await ensureParent(context, session, parentOf(node), signal)
@@ -114,7 +121,7 @@ async function submitIn(
     }
     if (replaces) {
       try {
-        return { czxid: (await session.setData(path, data, { signal })).czxid, isNew: false }
+        return { czxid: (await session.setData(path, data, { signal })).czxid, outcome: 'replaced' }
       } catch (error) {
         // If the existing job has just ended, retry the creation.
         if (!hasCode(error, 'COORD_NO_NODE')) throw error
@@ -123,6 +130,6 @@ async function submitIn(
     }
     const other = await findNow(session, () => session.exists(path, { signal }), signal)
     // If the existing job has just ended and its name is not reserved, the loop retries the creation.
-    if (other !== undefined || keptMs > 0) return { czxid: other?.czxid, isNew: false }
+    if (other !== undefined || keptMs > 0) return { czxid: other?.czxid ?? 0n, outcome: 'known' }
   }
 }

@@ -1,0 +1,128 @@
+/**
+ * What a run does to its own job. Its replacement does nothing if another caller has cancelled or replaced the job
+ * meanwhile (core/jobs/step-handover.ts). The run's outcome is recorded only after these calls have settled, so one that
+ * is not awaited cannot mistake that outcome for a cancellation.
+ */
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { ignoring } from '../../base/errors.ts'
+import { keyIn, withHandover } from '../../core/jobs/records/step-records.ts'
+import { readNode } from '../common/nodes.ts'
+import { below, nameOf, parentOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { lostError } from '../locks/held.ts'
+import type { Submitted } from './job-writes.ts'
+
+/**
+ * Where in a run a replacement comes from. With `run`, it may be the function or any step. With `client`, it may also be
+ * other code that uses the run's client.
+ */
+export type Origin = 'step signal' | 'step' | 'function' | 'run' | 'client'
+
+export type Submit = (data: Uint8Array, replaces: boolean) => Promise<Submitted>
+
+interface Replacement {
+  readonly context: RecipeContext
+  readonly data: Uint8Array
+  readonly signal: AbortSignal | undefined
+  readonly submit: Submit
+}
+
+interface Steps {
+  isExecuting(step: string): boolean
+  /** Returns the positions of the events that the run has read, and holds it still until `endReplacement`. */
+  beginReplacement(origin: Origin): readonly number[]
+  /** `outcome` is undefined if the submission has failed. */
+  endReplacement(outcome: string | undefined): void
+}
+
+interface Run {
+  readonly key: string
+  /** The path of the assignment. */
+  readonly absolute: string
+  stop(): void
+}
+
+export class OwnJob {
+  /** The absolute path of the job's node. */
+  readonly path: string
+  /** Set from the run's first durable call. */
+  steps: Steps | undefined
+  readonly #owner: object
+  readonly #run: Run
+  /** Resolves with the job's key after the run's calls so far, or with undefined if the run has cancelled it. */
+  #key: Promise<string | undefined> | undefined
+
+  constructor(context: RecipeContext, path: string, run: Run) {
+    this.path = path
+    this.#owner = context.rootOwner
+    this.#run = run
+  }
+
+  /** Resolves once the run's calls so far have settled, and never rejects. Undefined if it has made none. */
+  get settled(): Promise<unknown> | undefined {
+    return this.#key
+  }
+
+  /** Notes the run's own `cancel()`. If that removes the job, the run may submit it again. */
+  noteCancellation(isRemoved: Promise<boolean>): void {
+    const before = this.#key ?? this.#run.key
+    this.#key = isRemoved.catch(() => false).then((isGone) => (isGone ? undefined : before))
+  }
+
+  /** Sends a replacement after the run's earlier calls. A late one ends a run with steps, and rejects. */
+  async replace(replacement: Replacement, origin: Origin): Promise<Submitted> {
+    const { steps } = this
+    const read = steps?.beginReplacement(origin) ?? []
+    const send = (key: string | undefined): Promise<Submitted | undefined> => this.#send(replacement, key, read, origin)
+    const before = this.#key ?? this.#run.key
+    const sent = typeof before === 'string' ? send(before) : before.then(send)
+    const keyAfter = (submitted: Submitted | undefined) =>
+      submitted?.outcome === 'replaced' || submitted?.outcome === 'new' ? keyIn(replacement.data) : before
+    this.#key = sent.then(keyAfter, () => before)
+    let submitted: Submitted | undefined
+    try {
+      submitted = await sent
+      if (submitted === undefined) return await replacement.submit(replacement.data, true)
+      if (submitted.outcome !== 'lost') return submitted
+      if (steps === undefined) return { ...submitted, outcome: 'known' }
+      this.#run.stop()
+      throw lostError(this.path)
+    } finally {
+      steps?.endReplacement(submitted?.outcome)
+    }
+  }
+
+  /** Resolves with undefined, and sends nothing, if the replacement is meant for another ensemble. */
+  async #send(
+    replacement: Replacement,
+    key: string | undefined,
+    read: readonly number[],
+    origin: Origin,
+  ): Promise<Submitted | undefined> {
+    const { context, data, submit } = replacement
+    // The cancellation aborts a step's signal, though perhaps not yet.
+    if (key === undefined) return origin === 'step signal' ? { czxid: 0n, outcome: 'lost' } : submit(data, true)
+    if (context.rootOwner !== this.#owner && !(await this.#isSameEnsemble(replacement, key))) return undefined
+    const isOwn = origin !== 'client' || undefined
+    const submitted = await submit(withHandover(data, { key, read: key === this.#run.key ? read : [], isOwn }), true)
+    if (submitted.outcome !== 'lost' || this.steps !== undefined) return submitted
+    // Nobody has cancelled a job that has failed permanently, for example because this run has timed out.
+    const deadLetter = below(below(parentOf(parentOf(this.path)), 'failed'), nameOf(this.path))
+    return keyIn((await readNow(replacement, deadLetter))?.data) === key ? submit(data, false) : submitted
+  }
+
+  /** Whether another client sees the run's job or its worker. A job of another ensemble may have the same path. */
+  async #isSameEnsemble(replacement: Replacement, key: string): Promise<boolean> {
+    const [job, inbox] = await Promise.all(
+      [this.path, parentOf(this.#run.absolute)].map((path) => readNow(replacement, path)),
+    )
+    return inbox !== undefined || keyIn(job?.data) === key
+  }
+}
+
+function readNow({ context, signal }: Replacement, path: string): ReturnType<typeof readNode> {
+  return retryAcrossSessions(context, signal, async (session) => {
+    await session.sync('/', { signal })
+    return readNode(session, path, { signal }).catch(ignoring('COORD_NO_AUTH'))
+  })
+}
