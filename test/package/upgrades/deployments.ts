@@ -12,8 +12,6 @@ import type { Site } from './site.ts'
 export interface Deployment {
   /** The flags and variables with which the CLI reaches the ensemble. */
   readonly tool: () => readonly [flags: readonly string[], env?: NodeJS.ProcessEnv]
-  /** Starts the first process, as configured. */
-  readonly startOne: () => void
   readonly startAll: () => void
   /** Replaces the oldest process with one of the installed build. */
   readonly replace: () => Promise<void>
@@ -26,8 +24,6 @@ export interface Deployment {
 export interface Example {
   readonly title: string
   readonly program: string
-  /** The option that the changelog requires. */
-  readonly storage?: string
   readonly losesDataInFullStop?: boolean
   /** `ports` are free. The first one is the `memberPort` of the site. */
   readonly deploy: (site: Site, ports: readonly number[]) => Deployment | Promise<Deployment>
@@ -43,11 +39,10 @@ const assertCountedOnce = (answers: readonly string[]): void =>
 function founders(
   site: Site,
   variablesOf: (index: number) => NodeJS.ProcessEnv,
-): Pick<Deployment, 'startOne' | 'startAll' | 'replace'> {
+): Pick<Deployment, 'startAll' | 'replace'> {
   const indexes = new Map<number | undefined, number>()
   const start = (index: number): void => void indexes.set(site.spawn(variablesOf(index)).pid, index)
   return {
-    startOne: () => start(0),
     startAll: () => three.forEach(start),
     replace: async () => {
       const pid = site.pids[0] as number
@@ -73,7 +68,6 @@ async function replicas(site: Site, [memberPort, port]: readonly number[]): Prom
   const hostAt = (index: number): string => hosts.get(site.pids.at(index)) ?? assert.fail('no such replica runs')
   return {
     tool: () => [['--peers', `ws://${hostAt(-1)}:${memberPort}`], { COORD_SECRET: secret }],
-    startOne: start,
     startAll: () => three.forEach(start),
     replace: async () => {
       start()
@@ -98,7 +92,6 @@ export const examples: readonly Example[] = [
           ?.map((number) => `${number}\n`) ?? []
       return {
         tool: () => [['--share', site.folder.at('coord')]],
-        startOne: start,
         startAll: start,
         replace: () => site.stop(site.pids[0] as number),
         request: () => fetch(`http://127.0.0.1:${port}/orders`, { method: 'POST' }),
@@ -138,9 +131,8 @@ export const examples: readonly Example[] = [
     },
   },
   {
-    title: 'the microservices, whose peers get a directory',
+    title: 'the microservices, with peers',
     program: 'microservices/main.ts',
-    storage: `storage: process.env.FOLDER + '/' + name`,
     deploy: (site, [, ...ports]) => {
       const peers = three.map((index) => `ws://127.0.0.1:${ports[index]}`).join()
       const read = async <T>(index: number, path: string): Promise<T> =>
@@ -151,6 +143,7 @@ export const examples: readonly Example[] = [
           PORT: `${ports[index]}`,
           PEERS: peers,
           COORD_SECRET: secret,
+          COORD_DIR: site.folder.at(`member-${index}`),
         })),
         tool: () => [['--peers', peers], { COORD_SECRET: secret }],
         request: (number) =>
@@ -174,7 +167,6 @@ export const examples: readonly Example[] = [
   {
     title: 'replicas with bootstrap, in memory',
     program: 'frameworks/postgres-replicas/server.mjs',
-    storage: "storage: 'memory'",
     losesDataInFullStop: true,
     deploy: replicas,
   },

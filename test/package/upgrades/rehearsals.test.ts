@@ -52,13 +52,8 @@ async function runTool(library: string, deployment: Deployment, ...words: string
 
 async function rehearse(example: Example, site: Site, deployment: Deployment, library: string): Promise<void> {
   const old = { library: installed(lastRelease), options: [] }
-  const upgraded = { library, options: example.storage === undefined ? [] : [example.storage] }
-  const compatible = { library, options: [...upgraded.options, `compatibleWith: '${lastRelease}'`] }
-  if (example.storage !== undefined) {
-    site.install({ library, options: [] })
-    deployment.startOne()
-    await site.until('the unchanged program names the step', () => /TypeError: .*storage/s.test(site.output))
-  }
+  const upgraded = { library, options: [] }
+  const compatible = { library, options: [`compatibleWith: '${lastRelease}'`] }
   site.install(old)
   deployment.startAll()
   await site.untilWorking(3)
@@ -88,8 +83,6 @@ async function rehearse(example: Example, site: Site, deployment: Deployment, li
     await fill(index + 1)
   }
 
-  assert.deepEqual(await site.command('exposed'), ['/ledger/entries'])
-  await runTool(library, deployment, 'inherit-acl', '/ledger')
   if (example.losesDataInFullStop !== true) {
     await Promise.all(site.pids.map((pid) => site.command('stopWorkload', pid)))
     await Promise.all(site.pids.map((pid) => site.stop(pid)))
