@@ -58,9 +58,9 @@ export async function fillTree(coord: Coord): Promise<void> {
 
 /**
  * Paths that change by themselves. The configuration changes on every start, and the ephemeral nodes of a killed
- * process, including those of its workers, disappear when its sessions expire.
+ * process, including those of its workers, disappear when its sessions expire. So do empty containers.
  */
-const changing = new Set(['/zookeeper/config', '/owners', '/jobs'])
+const changing = new Set(['/zookeeper/config', '/owners', '/jobs', '/tenants'])
 
 /** Returns the base64 data, stat, ACL and mode of every node outside `changing`, as JSON values. */
 export async function readTree(coord: Coord, path = '/'): Promise<Record<string, unknown>> {

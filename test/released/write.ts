@@ -17,6 +17,7 @@ import { installed, released, releasesSince, storesOf } from './build.ts'
 import { replicaOptions } from './file-archive.ts'
 import { fileLease } from './file-lease.ts'
 import { fillLater, type Moment } from './later-recipes.ts'
+import { fillOrderedJobs } from './ordered-jobs.ts'
 import { fillStepAttempts } from './step-attempts.ts'
 import { fillTree, readTree } from './tree.ts'
 import { fillWorkflows } from './workflows.ts'
@@ -68,6 +69,7 @@ async function runMember(): Promise<void> {
     await fillLater(coord, sessionStore, moment)
     if (releasesSince('0.3.0').includes(release)) await fillWorkflows(coord, moment)
     if (releasesSince('0.4.0').includes(release)) await fillStepAttempts(coord, moment)
+    if (releasesSince('0.14.0').includes(release)) await fillOrderedJobs(coord, moment)
   }
   await fill('early')
   await fillTree(coord)

@@ -22,6 +22,7 @@ import { released, releases, releasesSince, storesOf } from '../../released/buil
 import { replicaOptions } from '../../released/file-archive.ts'
 import { fileLease } from '../../released/file-lease.ts'
 import { laterRecipesGoOn, moments } from '../../released/later-recipes.ts'
+import { checkOrderedJobs } from '../../released/ordered-jobs.ts'
 import { checkStepAttempts } from '../../released/step-attempts.ts'
 import { readTree } from '../../released/tree.ts'
 import { checkWorkflows } from '../../released/workflows.ts'
@@ -61,6 +62,7 @@ async function recipesGoOn(coord: Coord, release: string): Promise<void> {
     for (const moment of moments) await laterRecipesGoOn(coord, sessionStore, moment)
   if (releasesSince('0.3.0').includes(release)) for (const moment of moments) await checkWorkflows(coord, moment)
   if (releasesSince('0.4.0').includes(release)) for (const moment of moments) await checkStepAttempts(coord, moment)
+  if (releasesSince('0.14.0').includes(release)) for (const moment of moments) await checkOrderedJobs(coord, moment)
   const item = await coord.queue('/mails').take()
   assert.equal(text(item.value), 'first')
   await item.done()
