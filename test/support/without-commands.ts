@@ -10,7 +10,8 @@ export type Paths = (typeof bothPaths)[number]
 
 /**
  * Until the result is disposed, every connected session reports the level of ZooKeeper's servers. Recipes then use
- * ordinary reads and writes, as they also do when the state machine declines a command.
+ * ordinary reads and writes, as they also do when the state machine declines a command. Jobs and rate limits also
+ * need their backends (zookeeper-backends.ts).
  */
 export const withoutCommands = (): Disposable =>
   replaced(

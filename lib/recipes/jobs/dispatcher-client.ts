@@ -1,37 +1,27 @@
 /**
  * The worker-side client of the job dispatcher. The client enables the queue's dispatcher in the state machine
- * (core/jobs/dispatcher.ts). On ZooKeeper, the workers instead elect a master to assign jobs.
+ * (core/jobs/dispatcher.ts).
  */
 
-import { canDecide, type RecipeContext, type RecipeSession } from '../../api/recipe-context.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { hasCode } from '../../base/errors.ts'
 import { abortNow } from '../../system/aborts.ts'
 import { ensureParent } from '../common/parents.ts'
 import { retryThroughOutages } from '../common/retries.ts'
 import { backOff } from '../common/waiting.ts'
-import type { RunningLimits } from '../workers/assignment.ts'
-import type { Master } from '../workers/master.ts'
 import type { Assigner } from '../workers/worker.ts'
-import type { JobsPaths } from './jobs-tree.ts'
-import { createJobsMaster } from './zookeeper/master.ts'
 
 export class JobDispatcherClient implements Assigner {
+  readonly isMaster = false
   readonly #context: RecipeContext
   readonly #root: string
-  readonly #createMaster: () => Master
-  #master: Master | undefined
   readonly #closing = new AbortController()
   #guarded: ReturnType<RecipeSession['guard']>
   #arranging: Promise<void> = Promise.resolve()
 
-  constructor(context: RecipeContext, paths: JobsPaths, limits: RunningLimits) {
+  constructor(context: RecipeContext, root: string) {
     this.#context = context
-    this.#root = paths.root
-    this.#createMaster = () => createJobsMaster(context, paths, limits)
-  }
-
-  get isMaster(): boolean {
-    return this.#master?.isMaster === true
+    this.#root = root
   }
 
   /**
@@ -53,11 +43,7 @@ export class JobDispatcherClient implements Assigner {
    */
   onRegistered(session: RecipeSession): void {
     if (this.#closing.signal.aborted) return
-    if (canDecide(session)) this.#arranging = this.#arranging.then(() => this.#enableDispatcher(session))
-    else if (this.#master === undefined) {
-      this.#master = this.#createMaster()
-      this.#master.onRegistered()
-    }
+    this.#arranging = this.#arranging.then(() => this.#enableDispatcher(session))
   }
 
   async close(): Promise<void> {
@@ -65,7 +51,6 @@ export class JobDispatcherClient implements Assigner {
     // blocked until a quorum is available.
     abortNow(this.#closing)
     this.#guarded?.release()
-    await this.#master?.close()
   }
 
   /**

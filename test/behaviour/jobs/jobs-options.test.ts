@@ -8,6 +8,7 @@ import { rejectsWith } from '../../integration/sockets/fixture.ts'
 import { leaderFirst } from '../../support/coords.ts'
 import { warningsDuring } from '../../support/uncaught.ts'
 import { testWith } from '../../support/with-fixture.ts'
+import { withZooKeeperBackends } from '../../support/zookeeper-backends.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { aborted, start } from '../recipes/fixture.ts'
 
@@ -187,7 +188,7 @@ describe('job queue limit enforcement', () => {
   test('rejects a submission when 100,000 jobs are waiting', async (ensemble) => {
     const host = ensemble.coords[0].recipeContext()
     const session = { level: 0, exists: () => Promise.resolve({ numChildren: 100_000 }) }
-    const full = Object.create(host, { session: { value: session } }) as typeof host
+    const full = Object.create(withZooKeeperBackends(host), { session: { value: session } }) as typeof host
     await rejectsWith('COORD_QUOTA_EXCEEDED', new Jobs(full, 'mails').submit(1))
   })
 

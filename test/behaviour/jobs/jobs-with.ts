@@ -1,10 +1,12 @@
 import type { RecipeContext } from '../../../lib/api/recipe-context.ts'
 import type { Coord } from '../../../lib/index.ts'
 import { Jobs } from '../../../lib/recipes/jobs/jobs.ts'
+import { withZooKeeperBackends } from '../../support/zookeeper-backends.ts'
 
-/** The queue `mails` through a session in which some properties are replaced. */
+/** The queue `mails` through a session in which some properties are replaced. Level 0 selects ZooKeeper's backend. */
 export function jobsWith(coord: Coord<unknown>, replaced: object): Jobs<unknown> {
-  const context = coord.recipeContext()
+  const isZooKeeper = 'level' in replaced && replaced.level === 0
+  const context = isZooKeeper ? withZooKeeperBackends(coord.recipeContext()) : coord.recipeContext()
   const proxies = new WeakMap<object, object>()
   const get = (): object => {
     const { session } = context

@@ -1,9 +1,9 @@
 /** A rolling upgrade during which legacy and current processes submit and run jobs. */
+
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect } from '../../../adapters/clients/client.ts'
-import { serveClients } from '../../../adapters/clients/index.ts'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
+import { connectZooKeeper, serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import type { Job } from '../../../lib/recipes/index.ts'
 import { lastRelease, type Release, released } from '../../released/build.ts'
@@ -61,9 +61,9 @@ it('stored jobs survive a rolling upgrade: no job is lost or runs twice concurre
   await Promise.all(coords.map((coord) => coord.close()))
 })
 
-it('no job is lost or runs twice concurrently when a worker that acts as on ZooKeeper becomes the master and then disconnects', async () => {
+it('no job is lost or runs twice concurrently when a worker behind the gateway becomes the master and then disconnects', async () => {
   await using coord = await joinEnsemble({ valueEncoding: 'json' })
-  await using server = await serveClients(coord, { port: 0 })
+  await using server = await serveZooKeeper(coord, { port: 0 })
   const running = new Set<number>()
   const by = new Map<number, string>()
   const work = (name: string) => async (value: number) => {
@@ -81,8 +81,7 @@ it('no job is lost or runs twice concurrently when a worker that acts as on ZooK
     for (const job of await Promise.all(submitted)) await job.result()
   }
   await submitSome()
-  const client = await connect(server.address, { valueEncoding: 'json' })
-  Object.defineProperty(client.session, 'level', { value: 0 })
+  const client = await connectZooKeeper(`127.0.0.1:${server.port}`, { valueEncoding: 'json' })
   await client.jobs<number>('mails').work(work('master'), { capacity: 2 })
   await until('it is the master', async () => (await coord.exists('/jobs/mails/masters'))?.numChildren === 1)
   await submitSome()

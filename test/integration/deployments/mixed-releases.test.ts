@@ -19,6 +19,7 @@ import {
 import { exchanges } from '../../released/exchanges.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
+import { actAsOnZooKeeper } from '../../support/zookeeper-backends.ts'
 import { runCli } from '../adapters/run-cli.ts'
 import { founders, until } from '../sockets/fixture.ts'
 
@@ -194,7 +195,7 @@ it('50,000 stored jobs complete during a rolling upgrade, and no job runs twice 
       // A worker that acts as on ZooKeeper assigns the jobs as their master until it disconnects.
       await using server = await serveClients(upgraded, { port: 0 })
       await using client = await connect(server.address, { valueEncoding: 'json' })
-      Object.defineProperty(client.session, 'level', { value: 0 })
+      actAsOnZooKeeper(client)
       const worker = await work(client)
       await until('the client is master', () => worker.isMaster, timeoutMs)
       await goOn(5000)

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { type Coord, setWarningHandler } from '../../../lib/index.ts'
 import { Revisions } from '../../../lib/recipes/config/revisions.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { actAsOnZooKeeper } from '../../support/zookeeper-backends.ts'
 import { type Cycle, cycles, sleepIn } from './leak-cycles.ts'
 import { interceptCalls } from './session-calls.ts'
 
@@ -39,7 +40,7 @@ const slowCycles: Record<string, Cycle> = {
 async function disturb(cycle: Cycle, target: number, usesFallbacks: boolean): Promise<string | undefined> {
   await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'json' })
   const coord = ensemble.coords[0] as Coord
-  if (usesFallbacks) Object.defineProperty(coord.session, 'level', { value: 0 })
+  if (usesFallbacks) actAsOnZooKeeper(coord)
   const other = await coord.openSession()
   const created: string[] = []
   await other.addWatch('/', 'persistent-recursive', ({ type, path }) => {

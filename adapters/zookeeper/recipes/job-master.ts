@@ -3,12 +3,12 @@
  * state machine's dispatcher never run concurrently, because the dispatcher stays idle while the election has candidates.
  */
 
-import type { RecipeContext } from '../../../api/recipe-context.ts'
-import { Mirror } from '../../common/mirror.ts'
-import type { RunningLimits } from '../../workers/assignment.ts'
-import { Master } from '../../workers/master.ts'
-import { type JobsPaths, recordLineOf } from '../jobs-tree.ts'
-import { JobPlanner } from './planner.ts'
+import type { RecipeContext } from '../../../lib/api/recipe-context.ts'
+import { Mirror } from '../../../lib/recipes/common/mirror.ts'
+import { type JobsPaths, recordLineOf } from '../../../lib/recipes/jobs/jobs-tree.ts'
+import type { RunningLimits } from '../../../lib/recipes/workers/assignment.ts'
+import { Master } from '../../../lib/recipes/workers/master.ts'
+import { JobPlanner } from './job-planner.ts'
 
 export function createJobsMaster(context: RecipeContext, paths: JobsPaths, limits: RunningLimits): Master {
   const { inbox, workers, paused, tasks } = paths

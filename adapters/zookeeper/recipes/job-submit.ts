@@ -1,33 +1,19 @@
-/** Submits a job with ordinary writes, because ZooKeeper has no batched submissions (job-writes.ts). */
+/** Submits a job with ordinary writes, because ZooKeeper has no batched submissions. */
 
-import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
-import { Limiter } from '../../../api/waiting/limiter.ts'
-import { CoordError, hasCode, ignoring } from '../../../base/errors.ts'
-import { isLateHandover, splitHandover } from '../../../core/jobs/records/step-records.ts'
-import { findNow, readNode } from '../../common/nodes.ts'
-import { childCount, createIn, ensureParent } from '../../common/parents.ts'
-import { below, nameOf, parentOf } from '../../common/paths.ts'
-import { runQueued } from '../../common/quorum.ts'
-import { retryAcrossSessions } from '../../common/retries.ts'
-import type { Submitted } from '../job-writes.ts'
-import type { JobsPaths } from '../jobs-tree.ts'
+import type { RecipeContext, RecipeSession } from '../../../lib/api/recipe-context.ts'
+import { Limiter } from '../../../lib/api/waiting/limiter.ts'
+import { hasCode, ignoring } from '../../../lib/base/errors.ts'
+import { isLateHandover, splitHandover } from '../../../lib/core/jobs/records/step-records.ts'
+import { findNow, readNode } from '../../../lib/recipes/common/nodes.ts'
+import { childCount, createIn, ensureParent } from '../../../lib/recipes/common/parents.ts'
+import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { runQueued } from '../../../lib/recipes/common/quorum.ts'
+import { retryAcrossSessions } from '../../../lib/recipes/common/retries.ts'
+import { fullError, jobsMax } from '../../../lib/recipes/jobs/job-commands.ts'
+import type { Submitted } from '../../../lib/recipes/jobs/job-writes.ts'
+import type { Submission } from '../../../lib/recipes/jobs/jobs-backend.ts'
+import type { JobsPaths } from '../../../lib/recipes/jobs/jobs-tree.ts'
 
-export interface Submission {
-  readonly name: string
-  readonly data: Uint8Array
-  readonly replaces: boolean
-  /**
-   * How long the job id stays reserved for deduplication, in milliseconds. With 0, it is reserved only while the job
-   * exists.
-   */
-  readonly keptMs: number
-}
-
-/**
- * The maximum number of jobs in a queue. The limit keeps a backlog from exhausting the member's memory, which locks and
- * sessions also need.
- */
-const jobsMax = 100_000
 /** How long a queue's job count is cached, in milliseconds. */
 const countedMs = 1000
 /** The maximum number of concurrent submissions per client. */
@@ -44,9 +30,6 @@ interface Submitting {
 }
 
 const submittingOf = new WeakMap<object, Submitting>()
-
-export const fullError = (name: string): CoordError =>
-  new CoordError('COORD_QUOTA_EXCEEDED', `the job queue ${name} is full (${jobsMax} jobs); add workers or cancel jobs`)
 
 export function submitUnbatched(
   context: RecipeContext<unknown>,

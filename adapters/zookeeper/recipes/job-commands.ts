@@ -1,25 +1,17 @@
-/** Cancels and retries jobs with ordinary transactions, because ZooKeeper has no job commands. */
+/** Cancels and retries jobs, and pauses queues, with ordinary transactions, because ZooKeeper has no job commands. */
 
-import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
-import { isMissingNode } from '../../../api/results.ts'
-import type { MultiOperation } from '../../../api/znodes.ts'
-import { hasCode } from '../../../base/errors.ts'
-import { cancellationOf, retriedJob } from '../../../core/jobs/records/records.ts'
-import { cancelledKeptMs } from '../../../core/jobs/records/run-record.ts'
-import { isConflict } from '../../common/failures.ts'
-import { findNow, readNode } from '../../common/nodes.ts'
-import { ensureParent } from '../../common/parents.ts'
-import { below } from '../../common/paths.ts'
-import type { JobCommandResult } from '../job-commands.ts'
-import { isSameJob, type JobsPaths } from '../jobs-tree.ts'
-
-interface JobTarget {
-  readonly context: RecipeContext<unknown>
-  readonly session: RecipeSession
-  readonly paths: JobsPaths
-  readonly name: string
-  readonly signal: AbortSignal | undefined
-}
+import { isMissingNode } from '../../../lib/api/results.ts'
+import type { MultiOperation } from '../../../lib/api/znodes.ts'
+import { hasCode } from '../../../lib/base/errors.ts'
+import { cancellationOf, retriedJob } from '../../../lib/core/jobs/records/records.ts'
+import { cancelledKeptMs } from '../../../lib/core/jobs/records/run-record.ts'
+import { isConflict } from '../../../lib/recipes/common/failures.ts'
+import { findNow, readNode } from '../../../lib/recipes/common/nodes.ts'
+import { ensureParent } from '../../../lib/recipes/common/parents.ts'
+import { below } from '../../../lib/recipes/common/paths.ts'
+import type { JobCommandResult } from '../../../lib/recipes/jobs/job-commands.ts'
+import type { JobTarget, QueueCall } from '../../../lib/recipes/jobs/jobs-backend.ts'
+import { isSameJob } from '../../../lib/recipes/jobs/jobs-tree.ts'
 
 export async function retryInTransaction({
   context,
@@ -49,14 +41,10 @@ export async function retryInTransaction({
   }
 }
 
-/**
- * Cancels a job, and resolves with whether a job or a dead letter was removed. Job ids can be reused, so `czxid`
- * selects one specific submission. If it is undefined, any job with the id is cancelled.
- */
-export async function cancelInTransaction(target: JobTarget, czxid: bigint | undefined): Promise<boolean> {
+export async function cancelInTransaction(target: JobTarget): Promise<boolean> {
   await target.session.sync(target.paths.root, { signal: target.signal })
   for (;;) {
-    const outcome = await tryToCancel(target, czxid)
+    const outcome = await tryToCancel(target)
     if (outcome !== 'changed') return outcome === 'applied'
     await ensureParent(target.context, target.session, target.paths.ended, target.signal)
   }
@@ -66,10 +54,13 @@ export async function cancelInTransaction(target: JobTarget, czxid: bigint | und
  * Makes one attempt to cancel a job. Resolves with `changed` if the job has started, ended or been retried since it was
  * read.
  */
-async function tryToCancel(
-  { session, paths, name, signal }: JobTarget,
-  czxid: bigint | undefined,
-): Promise<'applied' | 'absent' | 'changed'> {
+async function tryToCancel({
+  session,
+  paths,
+  name,
+  czxid,
+  signal,
+}: JobTarget): Promise<'applied' | 'absent' | 'changed'> {
   const [path, ended, failed] = [below(paths.tasks, name), below(paths.ended, name), below(paths.failed, name)]
   // Read all of the job's nodes atomically. Separate reads could miss a job that changes state in between, because each
   // state change to or from done or failed moves the job to a different path.
@@ -112,5 +103,25 @@ async function tryToCancel(
     // so a retry would fail in the same way.
     if (hasCode(error, 'COORD_NOT_EMPTY') && operations[error.index ?? 0]?.path !== path) throw error
     return 'changed'
+  }
+}
+
+export async function pauseInTransaction(
+  { context, session, paths, signal }: QueueCall,
+  data: Uint8Array,
+): Promise<void> {
+  const { inbox, paused } = paths
+  for (;;) {
+    try {
+      // Bump the version of the `inbox` node. Each assignment of the master is conditional on that version, so none
+      // can commit after the pause.
+      const touch = { type: 'setData', path: inbox, data: undefined } as const
+      await session.multi([{ type: 'create', path: paused, data }, touch], { signal })
+      return
+    } catch (error) {
+      if (hasCode(error, 'COORD_NODE_EXISTS')) return
+      if (!hasCode(error, 'COORD_NO_NODE')) throw error
+    }
+    await ensureParent(context, session, inbox, signal)
   }
 }

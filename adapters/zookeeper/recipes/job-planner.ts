@@ -1,23 +1,19 @@
 /**
- * Computes job assignments for the master (master.ts). A job is started only if it has no assignment.
+ * Computes job assignments for the master (job-master.ts). A job is started only if it has no assignment.
  * When a worker dies, the master records a failure and deletes the assignment instead of moving it to another worker.
  */
-import { warnOf } from '../../../api/events/emit.ts'
-import { encodeAssignment } from '../../../core/jobs/records/assignment-record.ts'
+import { warnOf } from '../../../lib/api/events/emit.ts'
+import { encodeAssignment } from '../../../lib/core/jobs/records/assignment-record.ts'
 import {
   avoidedWith,
   backoffAfterCrash,
   backoffAfterRepeatedCrash,
   countCrash,
   describeCrash,
-} from '../../../core/jobs/records/run-record.ts'
-import { fromJson, toJson } from '../../common/json.ts'
-import type { MirrorChange, MirrorNode } from '../../common/mirror.ts'
-import { below } from '../../common/paths.ts'
-import { AssignmentTable, type RunningLimits } from '../../workers/assignment.ts'
-import type { Times } from '../../workers/master.ts'
-import { type AddPlannedWrite, type Operation, Planner } from '../../workers/planner.ts'
-import { type Assignment, assignmentOf, workerOf } from '../../workers/workers-tree.ts'
+} from '../../../lib/core/jobs/records/run-record.ts'
+import { fromJson, toJson } from '../../../lib/recipes/common/json.ts'
+import type { MirrorChange, MirrorNode } from '../../../lib/recipes/common/mirror.ts'
+import { below } from '../../../lib/recipes/common/paths.ts'
 import {
   backoffAfter,
   errorsWith,
@@ -27,7 +23,11 @@ import {
   type RunRecord,
   runRecordOf,
   type StoredRun,
-} from '../jobs-tree.ts'
+} from '../../../lib/recipes/jobs/jobs-tree.ts'
+import { AssignmentTable, type RunningLimits } from '../../../lib/recipes/workers/assignment.ts'
+import type { Times } from '../../../lib/recipes/workers/master.ts'
+import { type AddPlannedWrite, type Operation, Planner } from '../../../lib/recipes/workers/planner.ts'
+import { type Assignment, assignmentOf, workerOf } from '../../../lib/recipes/workers/workers-tree.ts'
 
 interface WorkerAssignment extends Assignment {
   readonly worker: string

@@ -1,9 +1,9 @@
 /** The writes that the planners for jobs and tasks compute from changes to the tree. */
 import assert from 'node:assert/strict'
+import { JobPlanner } from '../../../../adapters/zookeeper/recipes/job-planner.ts'
 import { toJson } from '../../../../lib/recipes/common/json.ts'
 import type { MirrorChange, MirrorNode } from '../../../../lib/recipes/common/mirror.ts'
 import { jobsPathsOf, withRecord } from '../../../../lib/recipes/jobs/jobs-tree.ts'
-import { JobPlanner } from '../../../../lib/recipes/jobs/zookeeper/planner.ts'
 import type { Times } from '../../../../lib/recipes/workers/master.ts'
 import { TaskPlanner } from '../../../../lib/recipes/workers/task-planner.ts'
 import { pathsOf, workerRecord } from '../../../../lib/recipes/workers/workers-tree.ts'

@@ -1,13 +1,13 @@
-/** Records job outcomes with ordinary transactions, when an elected worker assigns the jobs (master.ts). */
+/** Records job outcomes with ordinary transactions, when an elected worker assigns the jobs (job-master.ts). */
 
-import type { RecipeContext, RecipeSession } from '../../../api/recipe-context.ts'
-import type { MultiOperation } from '../../../api/znodes.ts'
-import { hasCode } from '../../../base/errors.ts'
-import { isConflict, isOutage } from '../../common/failures.ts'
-import { ensureParent } from '../../common/parents.ts'
-import { below } from '../../common/paths.ts'
-import { type RetryOutcome, retryThroughOutages } from '../../common/retries.ts'
-import { backOff } from '../../common/waiting.ts'
+import type { RecipeContext, RecipeSession } from '../../../lib/api/recipe-context.ts'
+import type { MultiOperation } from '../../../lib/api/znodes.ts'
+import { hasCode } from '../../../lib/base/errors.ts'
+import { isConflict, isOutage } from '../../../lib/recipes/common/failures.ts'
+import { ensureParent } from '../../../lib/recipes/common/parents.ts'
+import { below } from '../../../lib/recipes/common/paths.ts'
+import { type RetryOutcome, retryThroughOutages } from '../../../lib/recipes/common/retries.ts'
+import { backOff } from '../../../lib/recipes/common/waiting.ts'
 
 /**
  * Identifies the job attempt whose outcome is being recorded: the path and czxid of the assignment node, and the path
