@@ -28,9 +28,9 @@ export type {
 } from '../../lib/operator/shapes.ts'
 export type { Usage } from '../../lib/operator/usage.ts'
 export type { QueueView, WorkersView } from '../../lib/operator/work.ts'
-export type { ConfigurationOverview } from '../../lib/overviews/configuration.ts'
-export type { ScheduleOverview } from '../../lib/overviews/schedule.ts'
-export type { ServiceOverview } from '../../lib/overviews/service.ts'
+export type { ConfigurationOverview } from '../../lib/recipes/config/overview.ts'
+export type { ScheduleOverview } from '../../lib/recipes/schedules/overview.ts'
+export type { ServiceOverview } from '../../lib/recipes/services/overview.ts'
 export type * from './json-output.ts'
 export type { CliAdapters }
 

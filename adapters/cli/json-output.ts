@@ -21,9 +21,9 @@ import type {
 } from '../../lib/operator/shapes.ts'
 import type { Usage } from '../../lib/operator/usage.ts'
 import type { QueueView, WorkersView } from '../../lib/operator/work.ts'
-import type { ConfigurationOverview } from '../../lib/overviews/configuration.ts'
-import type { ScheduleOverview } from '../../lib/overviews/schedule.ts'
-import type { ServiceOverview } from '../../lib/overviews/service.ts'
+import type { ConfigurationOverview } from '../../lib/recipes/config/overview.ts'
+import type { ScheduleOverview } from '../../lib/recipes/schedules/overview.ts'
+import type { ServiceOverview } from '../../lib/recipes/services/overview.ts'
 import type { SnapshotInfo } from '../../lib/runtime/store/snapshot-file.ts'
 import type { CopyCounts } from './copy-tree.ts'
 

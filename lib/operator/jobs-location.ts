@@ -3,13 +3,13 @@
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { CoordError, ignoring } from '../base/errors.ts'
 import type { Client } from '../coord/client.ts'
-import { isDispatched } from '../overviews/job-queues.ts'
-import { listChildren } from '../recipes/common/parents.ts'
+import { kindAt } from '../overviews/find.ts'
+import { nodesOf } from '../recipes/common/node-reader.ts'
 import { absolutePath, below } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import { Jobs } from '../recipes/jobs/jobs.ts'
 import { type JobsPaths, jobsPathsOf } from '../recipes/jobs/jobs-tree.ts'
-import { areJobs, type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
+import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
 import { didYouMean } from './suggestions.ts'
 import { workPaths } from './unknown-target.ts'
 
@@ -30,8 +30,8 @@ export function locateJobs(client: RecipeContext, name: string): JobsLocation {
 /** Locates a job queue. Throws `COORD_NO_NODE`, with suggestions of similar names, if the queue does not exist. */
 export async function requireJobs(client: RecipeContext, name: string): Promise<JobsLocation> {
   const location = locateJobs(client, name)
-  const parents = await retryAcrossSessions(location.context, (session) => listChildren(session, location.paths.root))
-  if (areJobs(parents) || (await isDispatched(client, location.paths.root))) return location
+  if ((await retryAcrossSessions(client, () => kindAt(nodesOf(client), location.paths.root))) === 'jobs')
+    return location
   const known = (await workPaths(client, 'jobs')).map((path) => path.replace(/^\/jobs\/(?=[^/]+$)/, ''))
   throw new CoordError('COORD_NO_NODE', `there is no job queue ${JSON.stringify(name)}${didYouMean(name, known)}`)
 }

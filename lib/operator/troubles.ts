@@ -74,7 +74,7 @@ export function findTroubles(work: Partial<WorkList>, now: number, wording: Word
       add('schedules', path, 'bad', `the last run failed${error === undefined ? '' : `: ${error}`}`)
     if (leader === undefined) add('schedules', path, 'warn', 'no process is running this schedule')
   }
-  for (const { path, failed, waiting, workers: list, workerCount = list.length, draining } of workers) {
+  for (const { path, failed, waiting, workerCount, draining } of workers) {
     const shortage = shortageOf('workers', workerCount, draining)
     if (failed > 0) add('workers', path, 'bad', `${plural(failed, 'task')} failed`, failed)
     if (waiting > 0 && shortage !== undefined)

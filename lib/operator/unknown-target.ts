@@ -2,7 +2,8 @@
 
 import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
 import { CoordError, hasCode } from '../base/errors.ts'
-import { findWork, type WorkKind } from '../overviews/find.ts'
+import { findWork } from '../overviews/find.ts'
+import type { WorkKind } from '../overviews/layouts.ts'
 import { listChildren } from '../recipes/common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
@@ -33,9 +34,9 @@ async function search(
 
 /** The paths of the recipes of one kind, relative to the root of the context. */
 export function workPaths(context: RecipeContext, kind: WorkKind): Promise<readonly string[]> {
-  return search(context, async (session) => {
+  return search(context, async () => {
     const paths: string[] = []
-    for await (const found of findWork(session, absolutePath(context, '/'), { visitsMax }))
+    for await (const found of findWork(context, absolutePath(context, '/'), { visitsMax }))
       if (found.kind === kind) paths.push(found.path.slice(context.root.length))
     return paths
   })

@@ -2,15 +2,16 @@
 
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
-import { type ConfigurationOverview, configurationOverview } from '../overviews/configuration.ts'
-import { findWork, type WorkKind } from '../overviews/find.ts'
+import { findWork } from '../overviews/find.ts'
 import { dispatchedQueues } from '../overviews/job-queues.ts'
-import { type QueueItemOverview, type QueueOverview, queueOverview } from '../overviews/queue.ts'
-import { type ScheduleOverview, scheduleOverview } from '../overviews/schedule.ts'
-import { type ServiceOverview, serviceOverview } from '../overviews/service.ts'
-import { type TaskOverview, type WorkerOverview, type WorkersOverview, workersOverview } from '../overviews/workers.ts'
+import { listedLayouts, type WorkKind } from '../overviews/layouts.ts'
 import { isTransient } from '../recipes/common/failures.ts'
-import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
+import type { ConfigurationOverview } from '../recipes/config/overview.ts'
+import type { JobsOverview } from '../recipes/jobs/overview.ts'
+import type { QueueItemOverview, QueueOverview } from '../recipes/queues/overview.ts'
+import type { ScheduleOverview } from '../recipes/schedules/overview.ts'
+import type { ServiceOverview } from '../recipes/services/overview.ts'
+import type { TaskOverview, WorkerOverview, WorkersOverview } from '../recipes/workers/overview.ts'
 import { finderOf, type Part } from './parts.ts'
 import type { PossiblyStale, ProcessView } from './shapes.ts'
 
@@ -52,7 +53,7 @@ export interface WorkList extends PossiblyStale {
   readonly total: number
   /** The number of those that are not listed. Absent if it is 0. */
   readonly omitted?: number | undefined
-  /** With the option `page`, the number of recipes on all pages. A member of 0.13.0 omits it, and ignores the option. */
+  /** With the option `page`, the number of recipes on all pages. */
   readonly found?: number | undefined
   readonly jobs: readonly JobsOverview[]
   readonly queues: readonly QueueView[]
@@ -73,6 +74,8 @@ export interface WorkOptions {
   readonly page?: (Part & { readonly kind: WorkKind }) | undefined
 }
 
+type OverviewOf<K extends WorkKind> = Awaited<ReturnType<(typeof listedLayouts)[K]['listing']['summarize']>>
+
 export const listedMax = 1000
 const limitDefault = 20
 
@@ -90,7 +93,7 @@ export async function workOf(
     configuration: [],
   }
   const top = `${context.root}${path}`.replace(/(?<=.)\/$/, '')
-  for await (const recipe of findWork(context.session, top)) paths[recipe.kind].push(recipe.path)
+  for await (const recipe of findWork(context, top)) paths[recipe.kind].push(recipe.path)
   paths.jobs = [...new Set([...paths.jobs, ...(await dispatchedQueues(context, top))])]
   const total = Object.values(paths).reduce((sum, { length }) => sum + length, 0)
   const omitted = Object.values(paths).reduce((sum, { length }) => sum + Math.max(0, length - listedMax), 0)
@@ -99,11 +102,11 @@ export async function workOf(
     if (page === undefined) return firstOf(paths[kind])
     return kind === page.kind ? (found ?? []).slice(page.from).slice(0, page.limit) : []
   }
-  const all = async <T>(kind: WorkKind, read: (path: string) => Promise<T>): Promise<readonly T[]> => {
-    const views: T[] = []
+  const all = async <K extends WorkKind>(kind: K): Promise<readonly OverviewOf<K>[]> => {
+    const views: OverviewOf<K>[] = []
     for (const item of listedOf(kind)) {
       try {
-        views.push(await read(item))
+        views.push((await listedLayouts[kind].listing.summarize(context, item, limit)) as OverviewOf<K>)
       } catch (error) {
         if (isTransient(error)) throw error
         unreadable.push(item)
@@ -113,26 +116,22 @@ export async function workOf(
   }
   const unreadable: string[] = []
   const work = {
-    jobs: await all('jobs', (item) => jobsAt(context, item)),
-    queues: await all('queue', async (item) => {
-      const { items, ...queue } = await queueOverview(context, item, limit)
+    jobs: await all('jobs'),
+    queues: (await all('queue')).map(({ items, ...queue }) => {
       const views = items.map((item) => ({
         ...owned(item, ownerOf),
         session: item.session === undefined ? undefined : formatSessionId(item.session),
       }))
       return { ...queue, items: views }
     }),
-    schedules: await all('schedule', (item) => scheduleOverview(context, item)),
-    workers: await all('workers', async (item) => {
-      const { tasks, workers, ...counts } = await workersOverview(context, item, limit)
-      return {
-        ...counts,
-        workers: workers.map((worker) => owned(worker, ownerOf)),
-        tasks: tasks.map((task) => owned(task, ownerOf)),
-      }
-    }),
-    services: await all('service', (item) => serviceOverview(context, item, limit)),
-    configurations: await all('configuration', (item) => configurationOverview(context, item)),
+    schedules: await all('schedule'),
+    workers: (await all('workers')).map(({ tasks, workers, ...counts }) => ({
+      ...counts,
+      workers: workers.map((worker) => owned(worker, ownerOf)),
+      tasks: tasks.map((task) => owned(task, ownerOf)),
+    })),
+    services: await all('service'),
+    configurations: await all('configuration'),
   }
   const counts = found === undefined ? omitted > 0 && { omitted } : { found: found.length }
   return { total, ...counts, ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }

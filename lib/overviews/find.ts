@@ -3,19 +3,14 @@
  * path, so the search covers the whole tree except the recipes' internal nodes.
  */
 
-import type { RecipeSession } from '../api/recipe-context.ts'
+import type { RecipeContext } from '../api/recipe-context.ts'
 import { pushAll } from '../base/arrays.ts'
 import { ignoring } from '../base/errors.ts'
 import type { Branch } from '../ports/operating.ts'
+import { type NodeReader, nodesOf } from '../recipes/common/node-reader.ts'
 import { listChildren, statsIn } from '../recipes/common/parents.ts'
-import { below, isUniqueName, nameOf, parentOf } from '../recipes/common/paths.ts'
-import { historyName, rollOutName } from '../recipes/config/revision-records.ts'
-import { areJobs } from '../recipes/jobs/overview.ts'
-import { isItem, queuePathsOf } from '../recipes/queues/queue-tree.ts'
-import { pathsOf } from '../recipes/workers/workers-tree.ts'
-
-export const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
-export type WorkKind = (typeof workKinds)[number]
+import { below, parentOf } from '../recipes/common/paths.ts'
+import { layoutAt, listedLayouts, matchesHint, type WorkKind, workKinds, workLayouts } from './layouts.ts'
 
 interface FoundWork {
   readonly kind: WorkKind
@@ -48,10 +43,12 @@ interface SearchOptions {
  * Skips nodes that the session has no permission to read.
  */
 export async function* findWork(
-  session: RecipeSession,
+  context: Pick<RecipeContext, 'session' | 'jobQueues'>,
   root: string,
   { visitsMax = Number.POSITIVE_INFINITY, concurrency = 1, onCutOff }: SearchOptions = {},
 ): AsyncGenerator<FoundWork, void, undefined> {
+  const { session } = context
+  const nodes = nodesOf(context)
   const parents: Visit[] = [{ path: root }]
   /** The nodes whose last inspected children included a recipe. */
   const folders = new Set<string>()
@@ -77,8 +74,10 @@ export async function* findWork(
     const children = names.slice(0, childrenMax)
     // This is visited after the children, which are pushed later.
     if (names.length > childrenMax) parents.push({ path, after: children.at(-1) })
-    const kind = after === undefined ? await kindOf(session, path, children) : undefined
-    for (const [name, { numChildren }] of await statsIn(session, path, innerOf(kind, children)))
+    const kind = after === undefined ? await kindAt(nodes, path, children).catch(ignoring('COORD_NO_AUTH')) : undefined
+    const skipped = kind === undefined ? ['zookeeper'] : listedLayouts[kind].root.ownNames
+    const inner = children.filter((name) => !skipped.includes(name))
+    for (const [name, { numChildren }] of await statsIn(session, path, inner))
       if (numChildren > 0) parents.push({ path: below(path, name) })
     if (kind === undefined) return []
     folders.add(parentOf(path))
@@ -92,57 +91,20 @@ export async function* findWork(
   }
 }
 
-/**
- * Maps a recipe kind to the name of its characteristic child node, such as `items` for a queue. That child identifies
- * the recipe even when the recipe's other child nodes do not exist, as in an idle queue.
- */
-const markers: Readonly<Partial<Record<WorkKind, string>>> = { queue: 'items', schedule: 'record', workers: 'tasks' }
-
-/** Whether the node at `path` is the root of a recipe, such as a queue or a schedule, whose kind is in `kinds`. */
-export async function isWorkAt(session: RecipeSession, path: string, kinds: readonly WorkKind[]): Promise<boolean> {
-  const children = await listChildren(session, path, { limit: childrenMax })
-  const found = await kindOf(session, path, children)
-  return kinds.some((kind) => (found === undefined ? children.includes(markers[kind] ?? '') : found === kind))
-}
-
-/** Returns the children that may contain further recipes. */
-function innerOf(kind: WorkKind | undefined, children: readonly string[]): readonly string[] {
-  if (kind === 'jobs') return children.filter((name) => name === 'schedules')
-  if (kind === 'configuration') return children.filter((name) => name !== historyName && name !== rollOutName)
-  return kind === undefined ? children.filter((name) => name !== 'zookeeper') : []
-}
-
-const queueNodeNames = Object.values(queuePathsOf('/')).map(nameOf)
-const workersNodeNames = Object.values(pathsOf('/')).map(nameOf)
-
-/** The children that `kindOf` and `innerOf` look for. */
-const tellingNames = [historyName, rollOutName, 'record', 'inbox', 'delayed', 'taken', 'items', 'zookeeper']
-
-/** Whether a node may be a recipe, or has more children than the search inspects at a time. */
-function needsListing(branch: Branch, parentsBelow: number, parentName: string): boolean {
-  if (parentsBelow > childrenMax || parentName === 'jobs' || parentName === 'services') return true
-  return tellingNames.some((name) => branch.child(name) !== undefined)
-}
-
-async function kindOf(
-  session: RecipeSession,
+/** Returns the kind of the listed recipe whose root is at `path`, if any. */
+export async function kindAt(
+  nodes: NodeReader,
   path: string,
-  children: readonly string[],
+  children?: readonly string[],
 ): Promise<WorkKind | undefined> {
-  const has = (name: string): boolean => children.includes(name)
-  const areAll = (known: readonly string[]): boolean => children.every((name) => known.includes(name))
-  if (has(historyName) || has(rollOutName)) return 'configuration'
-  if (nameOf(parentOf(path)) === 'jobs' && areJobs(children)) return 'jobs'
-  if (nameOf(parentOf(path)) === 'services' && children.some(isUniqueName)) return 'service'
-  if (has('record') && areAll(['record', 'line', 'paused', 'run'])) return 'schedule'
-  if ((has('workers') || has('tasks')) && has('inbox') && areAll(workersNodeNames)) return 'workers'
-  if ((has('delayed') || has('taken')) && areAll(queueNodeNames)) return 'queue'
-  // A child named `items` does not prove that this node is a queue, because an application may use the same name. Also
-  // check that `items` contains queue items.
-  const isQueue = has('items') && areAll(queueNodeNames) && (await hasItems(session, queuePathsOf(path).items))
-  return isQueue ? 'queue' : undefined
+  const layout = await layoutAt(workLayouts, nodes, path, children ?? (await nodes.list(path, childrenMax)))
+  return workKinds.find((kind) => listedLayouts[kind] === layout)
 }
 
-async function hasItems(session: RecipeSession, parent: string): Promise<boolean> {
-  return (await listChildren(session, parent, { limit: 100 }).catch(ignoring('COORD_NO_AUTH')))?.some(isItem) === true
+/** Whether a node may be a recipe, has a child to skip, or has more children than the search inspects at a time. */
+function needsListing(branch: Branch, parentsBelow: number, parentName: string): boolean {
+  const has = (name: string): boolean => branch.child(name) !== undefined
+  return (
+    parentsBelow > childrenMax || has('zookeeper') || workLayouts.some((layout) => matchesHint(layout, parentName, has))
+  )
 }

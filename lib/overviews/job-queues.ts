@@ -2,11 +2,12 @@
 import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
 import { ignoring } from '../base/errors.ts'
 import { readAhead } from '../base/read-ahead.ts'
+import { nodesOf } from '../recipes/common/node-reader.ts'
 import { childCount, listChildren, statsIn } from '../recipes/common/parents.ts'
 import { absolutePath, below, nameOf, parentOf } from '../recipes/common/paths.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { areJobs, type JobsOverview, jobsAt, jobsNodeNames } from '../recipes/jobs/overview.ts'
-import { findWork } from './find.ts'
+import { type JobsOverview, jobsAt } from '../recipes/jobs/overview.ts'
+import { findWork, kindAt } from './find.ts'
 
 /** The number of parent nodes that `walk` visits. */
 const visitsMax = 500
@@ -24,26 +25,28 @@ export async function dispatchedQueues(context: RecipeContext, top: string): Pro
   return paths
 }
 
-/** Whether the state machine knows a queue at `path`, whatever other children its node has. */
-export const isDispatched = async (context: RecipeContext, path: string): Promise<boolean> =>
-  (await dispatchedQueues(context, path)).includes(path)
-
 /** Adds the queues near `top` that have no dispatcher, such as those that were only paused, or were imported. */
 async function search(session: RecipeSession, top: string, found: Set<string>, namesMax?: number): Promise<void> {
+  const nodes = nodesOf({ session })
   const list = async (path: string, limit?: number): Promise<readonly string[]> =>
     (await listChildren(session, path, { limit }).catch(ignoring('COORD_NO_AUTH'))) ?? []
   for (const namespace of [top, ...(await list(top, namespacesMax)).map((name) => below(top, name))]) {
     const parent = below(namespace, 'jobs')
-    for (const [name, { numChildren }] of await statsIn(session, parent, await list(parent, namesMax))) {
-      const path = below(parent, name)
-      if (numChildren > 0 && !found.has(path) && areJobs(await list(path, jobsNodeNames.length + 1))) found.add(path)
-    }
+    const stats = await statsIn(session, parent, await list(parent, namesMax))
+    const unknown = [...stats].flatMap(([name, { numChildren }]) =>
+      numChildren === 0 || found.has(below(parent, name)) ? [] : [below(parent, name)],
+    )
+    const kinds = readAhead(unknown, 10, async (path) => ({
+      path,
+      kind: await kindAt(nodes, path).catch(ignoring('COORD_NO_AUTH')),
+    }))
+    for await (const { path, kind } of kinds) if (kind === 'jobs') found.add(path)
   }
 }
 
 /** Adds queues at any depth, for a client, which cannot ask the state machine. */
 async function walk(session: RecipeSession, top: string, found: Set<string>, onCutOff?: () => void): Promise<void> {
-  for await (const { kind, path } of findWork(session, top, { visitsMax, concurrency: 50, onCutOff }))
+  for await (const { kind, path } of findWork({ session }, top, { visitsMax, concurrency: 50, onCutOff }))
     if (kind === 'jobs') found.add(path)
 }
 

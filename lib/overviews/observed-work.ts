@@ -11,10 +11,10 @@ import type { Clock } from '../ports/clock.ts'
 import type { JobsReading, WorkReading } from '../ports/metrics.ts'
 import { absolutePath } from '../recipes/common/paths.ts'
 import type { JobsOverview } from '../recipes/jobs/overview.ts'
+import { type QueueOverview, queueOverview } from '../recipes/queues/overview.ts'
+import { countFailed } from '../recipes/workers/overview.ts'
 import { atMost } from '../system/bounded-waits.ts'
 import { allJobs } from './job-queues.ts'
-import { type QueueOverview, queueOverview } from './queue.ts'
-import { countFailed } from './workers.ts'
 
 /** The client through which the metrics are read. */
 interface Reader {

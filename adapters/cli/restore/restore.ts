@@ -6,13 +6,14 @@ import { CoordError, ignoring } from '../../../lib/base/errors.ts'
 import { idsIn } from '../../../lib/core/jobs/records/kept-ids.ts'
 import { isPermitted, noIdentities } from '../../../lib/core/tree/acl.ts'
 import type { AclEntry } from '../../../lib/index.ts'
+import type { RecipeLayout } from '../../../lib/recipes/common/layout.ts'
 import { below, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { jobsLayout } from '../../../lib/recipes/jobs/layout.ts'
 import { type CopyCounts, type CopyOptions, copyTree } from '../copy-tree.ts'
 import { Findings, isRejected } from '../survey.ts'
 import { timeText } from '../text.ts'
 import { moved } from '../walk-tree.ts'
 import { pauseJobs, resumeJobs } from './job-pauses.ts'
-import { type RecipeKind, userFolders } from './layouts.ts'
 import { type Obstacle, type Remark, RestoreRules, type RuleOptions } from './rules.ts'
 
 type Blocker = Obstacle | 'inUse' | 'unknownScheme'
@@ -42,7 +43,7 @@ export class Restore {
   readonly #options: CopyOptions & RuleOptions
   readonly #targetZxid: bigint
   /** The recipes that the restore changes, by their root paths in the backup. */
-  readonly #changed = new Map<string, RecipeKind>()
+  readonly #changed = new Map<string, RecipeLayout>()
   /** The target paths of all job queues in the subtree. */
   readonly #jobQueues = new Set<string>()
 
@@ -65,7 +66,7 @@ export class Restore {
     const differs = (target: string): void => {
       const path = moved(target, toPath, fromPath)
       const place = from.placeOf(path)
-      if (place !== undefined) this.#changed.set(place.root, place.kind)
+      if (place !== undefined) this.#changed.set(place.root, place.layout)
       for (const entry of from.tree.find(path)?.acl ?? []) schemes.set(entry.scheme, { entry, path })
     }
     await copyTree({
@@ -77,7 +78,7 @@ export class Restore {
     })
     for (const { entry, path } of schemes.values())
       if (await isRejected(to, { acl: [entry] }, 'COORD_INVALID_ACL')) found.add('unknownScheme', path)
-    for (const [root, kind] of this.#changed) if (await this.#isInUse(root, kind)) found.add('inUse', root)
+    for (const [root, layout] of this.#changed) if (await this.#isInUse(root, layout)) found.add('inUse', root)
     if (found.kinds.length > 0) throw rejection(found.texts(blockers).join('; '))
     return [
       `the backup is from ${timeText(from.info.takenAt)}: restored counters, items and jobs may repeat what has happened since`,
@@ -110,10 +111,10 @@ export class Restore {
     }
   }
 
-  async #isInUse(root: string, kind: RecipeKind): Promise<boolean> {
+  async #isInUse(root: string, { unit }: RecipeLayout): Promise<boolean> {
     const { to, fromPath, toPath } = this.#options
     const target = moved(root, fromPath, toPath)
-    const stats = await Promise.all((userFolders[kind] ?? []).map((name) => to.exists(below(target, name))))
+    const stats = await Promise.all((unit?.userFolders ?? []).map((name) => to.exists(below(target, name))))
     return stats.some((stat) => stat !== undefined && stat.numChildren > 0)
   }
 
@@ -130,7 +131,7 @@ export class Restore {
     }
     const beforeChildren = async (path: string, target: string): Promise<void> => {
       const place = from.placeOf(path)
-      if (place?.kind !== 'jobs' || place.root !== path) return
+      if (place?.layout !== jobsLayout || place.root !== path) return
       this.#jobQueues.add(target)
       if (!this.#changed.has(path)) return
       const paused = below(path, 'paused')

@@ -8,9 +8,12 @@ import { type Acl, areSame, isOpen, openAcl } from '../../../lib/core/tree/acl.t
 import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
 import { inheritedAcl, widenedMark, withoutMark } from '../../../lib/core/tree/inherited-acl.ts'
 import type { Znode } from '../../../lib/core/tree/znode.ts'
+import type { NodeModeInfo } from '../../../lib/index.ts'
+import { hasRole } from '../../../lib/overviews/layouts.ts'
 import { fromJson } from '../../../lib/recipes/common/json.ts'
+import type { NodeTraits } from '../../../lib/recipes/common/layout.ts'
 import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
-import { historyName } from '../../../lib/recipes/config/revision-records.ts'
+import { jobsLayout } from '../../../lib/recipes/jobs/layout.ts'
 import {
   type Between,
   type Comparison,
@@ -22,7 +25,9 @@ import {
 } from '../copy-tree.ts'
 import { isEphemeral, moved } from '../walk-tree.ts'
 import type { Backup } from './backup.ts'
-import { isIdCounter, isKeyValueStore, jobFolders, recordsEffect } from './layouts.ts'
+
+/** The folders of a job queue in which a job's node can be, under the job's name. */
+const jobFolders: readonly string[] = ['items', 'failed', 'ended']
 
 /** A reason to reject the restore. */
 export type Obstacle = 'steps' | 'renumbered' | 'ephemeral' | 'expiring' | 'invalidPath'
@@ -70,12 +75,12 @@ export class RestoreRules implements CopyRules {
     const { from } = this.#options
     const node = from.node(path)
     if (from.isTransient(path, node)) return 'skip'
-    if (from.isMessage(path, node)) return this.#remark('message', path, 'skip')
+    if (hasRole('message', path, node)) return this.#remark('message', path, 'skip')
     if (target.length > pathLengthMax || isSystemPath(target)) return this.#reject('invalidPath', path)
     if (there !== undefined && isEphemeral(there.stat)) return this.#reject('ephemeral', path)
     const place = from.placeOf(path)
     const [folder = '', job, inner] = place?.names ?? []
-    if (place?.kind === 'jobs' && job !== undefined && jobFolders.includes(folder)) {
+    if (place?.layout === jobsLayout && job !== undefined && jobFolders.includes(folder)) {
       if (await this.#isSuperseded(place.root, job))
         return inner === undefined ? this.#remark('newer', path, 'skip') : 'skip'
       if (there === undefined && from.hasStepHistory(place.root, path)) return this.#reject('steps', path)
@@ -92,13 +97,13 @@ export class RestoreRules implements CopyRules {
     const { from, to, deletes } = this.#options
     const [wanted, found] = await Promise.all([from.getMode(path), to.getMode(target).catch(ignoring('COORD_NO_NODE'))])
     if (!isSameData(source.data, there.data)) {
-      if (isIdCounter(path))
+      if (hasRole('idCounter', path, node))
         return Number(fromJson(there.data)) > Number(fromJson(source.data))
           ? this.#remark('newer', path, 'skip')
           : 'copyIfUnchanged'
-      if (this.#isProgress(path) || recordsEffect(path, found?.ttlMs)) return this.#remark('newer', path, 'skip')
+      if (this.#isProgress(path) || hasRole('effect', path, traitsOf(found))) return this.#remark('newer', path, 'skip')
       const parent = parentOf(path)
-      const isNumbered = !isKeyValueStore(parent) && isSequential(nameOf(path), from.node(parent))
+      const isNumbered = !hasRole('keys', parent, from.node(parent)) && isSequential(nameOf(path), from.node(parent))
       if (!deletes && isNumbered && there.stat.czxid !== node.czxid) return this.#reject('renumbered', path)
     }
     if (found === undefined || (found.mode === wanted.mode && found.ttlMs === wanted.ttlMs)) return 'copy'
@@ -107,10 +112,10 @@ export class RestoreRules implements CopyRules {
     return losesContent ? this.#reject('expiring', path) : this.#remark('mode', path, 'copy')
   }
 
-  /** Whether a node records the progress of a job queue or a schedule. */
+  /** Whether a node records the progress of a recipe, such as a job queue or a schedule. */
   #isProgress(path: string): boolean {
     const place = this.#options.from.placeOf(path)
-    return (place?.kind === 'jobs' || place?.kind === 'schedule') && place.names.length > 0
+    return place?.layout.unit?.recordsProgress === true && place.names.length > 0
   }
 
   /** Whether the job with this name has ended, or was retried or replaced, since the backup. */
@@ -133,7 +138,7 @@ export class RestoreRules implements CopyRules {
   async mayDelete(target: string): Promise<boolean> {
     const { from, to, fromPath, toPath } = this.#options
     const path = moved(target, toPath, fromPath)
-    if (from.isLeftOut(path) || isIdCounter(target)) return false
+    if (from.isLeftOut(path)) return false
     const place = from.placeOf(path)
     if (place !== undefined && this.#isProgress(path)) {
       // Deleting a job that the backup does not have cancels it.
@@ -141,7 +146,7 @@ export class RestoreRules implements CopyRules {
       return folder === 'items' && (job === undefined || from.tree.find(`${place.root}/items/${job}`) === undefined)
     }
     const found = await to.getMode(target).catch(ignoring('COORD_NO_NODE'))
-    if (recordsEffect(target, found?.ttlMs)) return false
+    if (hasRole('idCounter', target, traitsOf(found)) || hasRole('effect', target, traitsOf(found))) return false
     return found?.mode !== 'container' || !(await this.#hasWorkers(parentOf(target)))
   }
 
@@ -155,11 +160,10 @@ export class RestoreRules implements CopyRules {
   counterOf(path: string, children: readonly string[]): SequenceCounter {
     const { from } = this.#options
     const node = from.node(path)
-    if (node.creates === 0 || this.#isProgress(path) || isKeyValueStore(path)) return { next: 0 }
+    if (node.creates === 0 || this.#isProgress(path) || hasRole('keys', path, node)) return { next: 0 }
     const lasting = children.filter((name) => from.tree.childOf(node, name)?.mode !== 'ephemeral')
-    // Revision numbers are shown to operators, and should have no gap.
     if (lasting.some((name) => isSequential(name, node)))
-      return { next: node.creates, isRaisedFirst: nameOf(path) !== historyName }
+      return { next: node.creates, isRaisedFirst: !hasRole('revisions', path, node) }
     // A container's counter restarts whenever the container has been empty, and creating the children counts them.
     return { next: node.mode === 'container' || node.creates === lasting.length ? 0 : node.creates }
   }
@@ -175,6 +179,11 @@ export class RestoreRules implements CopyRules {
     return 'replace'
   }
 }
+
+const traitsOf = (found: NodeModeInfo | undefined): NodeTraits => ({
+  ttlMs: found?.ttlMs,
+  numChildren: found?.stat.numChildren ?? 0,
+})
 
 /** Whether a name ends with a number that the parent's sequence counter has issued. */
 const isSequential = (name: string, parent: Znode): boolean =>

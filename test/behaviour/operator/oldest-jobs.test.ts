@@ -10,10 +10,10 @@ import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import { type Coord, CREATOR_ALL_ACL } from '../../../lib/index.ts'
 import { jobsNamed } from '../../../lib/operator/job-lists.ts'
 import { ensembleWorkOf } from '../../../lib/overviews/observed-work.ts'
-import { assignmentsIn } from '../../../lib/overviews/workers.ts'
 import type { JobRun } from '../../../lib/recipes/jobs/jobs.ts'
 import { jobItemOf, jobsPathsOf } from '../../../lib/recipes/jobs/jobs-tree.ts'
 import { firstDue } from '../../../lib/recipes/jobs/overview.ts'
+import { assignmentsIn } from '../../../lib/recipes/workers/overview.ts'
 import type { Member } from '../../../lib/runtime/member.ts'
 import { ReadScheduler } from '../../../lib/runtime/sessions/read-scheduler.ts'
 import { createTestEnsemble, type TestEnsemble } from '../../../lib/testing/index.ts'
@@ -212,7 +212,8 @@ describe('monitoring', () => {
   it('scans a queue that has no dispatcher', async () => {
     await using ensemble = await start()
     const [coord] = ensemble.coords
-    const { stat } = await ensemble.until(coord.createWithStat(`${paths.tasks}/copied`, {}, { parents: true }))
+    const record = { key: 'a'.repeat(32) }
+    const { stat } = await ensemble.until(coord.createWithStat(`${paths.tasks}/copied`, record, { parents: true }))
     assert.equal(readIn(stateOf(ensemble), {}).page?.isMissing, true)
     const { waiting, oldestAt, waits } = await ensemble.until(jobsNamed(coord.recipeContext(), 'mails'))
     assert.deepEqual([waiting, oldestAt, waits.map(({ id }) => id)], [1, stat.mtime, ['copied']])

@@ -5,12 +5,13 @@ import type { RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
 import { findWork } from '../../../lib/overviews/find.ts'
 import { localContext } from '../../../lib/overviews/local-context.ts'
+import { toJson } from '../../../lib/recipes/common/json.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { firstSeed } from '../../support/seeds.ts'
 
 async function search(session: RecipeSession): Promise<readonly string[]> {
   const found: string[] = []
-  for await (const { kind, path } of findWork(session, '/')) found.push(`${kind} ${path}`)
+  for await (const { kind, path } of findWork({ session }, '/')) found.push(`${kind} ${path}`)
   return found.sort()
 }
 
@@ -21,15 +22,14 @@ describe('the search for recipes on a member', () => {
   it('finds the same recipes as the search of a client, in a random tree', async () => {
     await using coord = await joinEnsemble({ sessionTimeoutMs: 60_000 })
     const random = new Random(firstSeed(), 'work search')
+    const item = 'items/i-0000000001'
     const layouts = [
-      ['jobs/mails/paused'],
-      [`services/api/${'a'.repeat(32)}`],
       ['report/record'],
-      ['imports/inbox', 'imports/tasks'],
-      ['orders/delayed'],
+      [`imports/tasks/t-${'a'.repeat(32)}`],
+      [`orders/${item}`],
       ['orders/taken'],
       ['orders/items/other'],
-      ['zookeeper/orders/taken'],
+      [`zookeeper/orders/${item}`],
       ['plain/leaf'],
     ]
     const paths = Array.from({ length: 200 }, () => {
@@ -37,6 +37,9 @@ describe('the search for recipes on a member', () => {
       return random.pick(layouts).map((path) => `/${parent}/${path}`)
     })
     await plant(coord, paths.flat())
+    await coord.namespace('/a/c').jobs('mails').pause()
+    await coord.namespace('/b').services.register('api', { address: '10.0.0.1', port: 80 })
+    await coord.create('/c/nightly/record', toJson({ through: 0, firings: [] }), { parents: true })
     await coord.queue('/a/b/numbers').put(new Uint8Array(1))
     await (await coord.treeCache('/c/settings')).publish({ colour: new Uint8Array(1) })
     const expected = await search(coord.recipeContext().session)
@@ -47,13 +50,13 @@ describe('the search for recipes on a member', () => {
   it('lists only the root and the recipes', async () => {
     await using coord = await joinEnsemble({ sessionTimeoutMs: 60_000 })
     const records = Array.from({ length: 300 }, (_, index) => `/users/${index % 30}/${index}`)
-    await plant(coord, [...records, '/users/7/orders/taken'])
+    await plant(coord, [...records, '/users/7/orders/items/i-0000000001'])
     const { session } = localContext(coord.operating)
     const listings = mock.method(session, 'getChildren')
     assert.deepEqual(await search(session), ['queue /users/7/orders'])
     assert.deepEqual(
       listings.mock.calls.map((call) => call.arguments[0]),
-      ['/', '/users/7/orders'],
+      ['/', '/users/7/orders', '/users/7/orders/items'],
     )
   })
 })

@@ -1,7 +1,7 @@
 /** Members list names in text order, which is not the order of sequence numbers of different lengths. */
 import assert from 'node:assert/strict'
-import { queueOverview } from '../../../lib/overviews/queue.ts'
 import { contextOf } from '../../../lib/recipes/common/target.ts'
+import { queueOverview } from '../../../lib/recipes/queues/overview.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
 describe('a queue whose counter gains a digit', () => {

@@ -63,13 +63,19 @@ describe('Operator.work()', () => {
   it('lists all readable recipes even if some records are invalid', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'json' })
     await coord.queue('/orders').put(1)
-    for (const [index, content] of Object.values(broken).entries())
-      await coord.create(`/shop/schedule/${index}/record`, content, { parents: true })
+    for (const [index, content] of Object.values(broken).entries()) {
+      await coord.create(`/shop/schedule/${index}`, undefined, { mode: 'container', parents: true })
+      await coord.create(`/shop/schedule/${index}/record`, content)
+    }
     const odd = [null, 5, 'text', [], { attempt: 'x', error: { a: 1 }, name: {}, pid: 1e99, capacity: [], meta: 5 }]
     for (const [index, content] of odd.entries()) {
       const name = `${'0'.repeat(31)}${index}`
       const create = (path: string): Promise<unknown> =>
-        coord.create(`/odd/${index}${path}`, content, { parents: true })
+        coord.create(`/odd/${index}${path}`, content, {
+          parents: true,
+          mode: path.endsWith(name) ? 'ephemeral' : 'persistent',
+        })
+      await coord.namespace(`/odd/${index}`).jobs('mail').submit(1)
       for (const path of [`/w/workers/${name}`, `/w/inbox/${name}/k-1`, '/w/failed/k-1', '/w/tasks/k-1'])
         await create(path)
       for (const path of [`/services/api/${name}`, '/c/.history/r-0000000001', '/c/.rollout']) await create(path)
@@ -80,6 +86,8 @@ describe('Operator.work()', () => {
       work.queues.map(({ path }) => path),
       ['/orders'],
     )
+    for (const list of [work.workers, work.services, work.configurations, work.jobs])
+      assert.equal(list.length, odd.length)
     assert.equal(work.schedules.length, Object.keys(broken).length)
     assert.ok(
       work.schedules.every(({ times, nextAt, firings }) => times === undefined && !nextAt && firings.length === 0),
@@ -107,10 +115,11 @@ describe('Operator.work() with over 1,000 queues under one path @slow', () => {
 describe('job queue metrics', () => {
   it('include queues from every namespace even if one namespace exceeds the limit on reported queues', async () => {
     await using coord = await joinEnsemble({ valueEncoding: 'json' })
+    const job = { key: 'a'.repeat(32) }
     for (let user = 0; user < 30; user += 1)
-      await coord.create(`/shop/jobs/mails-${user}/items`, undefined, { parents: true })
-    await coord.create('/stock/jobs/orders/items', undefined, { parents: true })
-    await coord.create('/jobs/reports/items', undefined, { parents: true })
+      await coord.create(`/shop/jobs/mails-${user}/items/1`, job, { parents: true })
+    await coord.create('/stock/jobs/orders/items/1', job, { parents: true })
+    await coord.create('/jobs/reports/items/1', job, { parents: true })
     const names = (await allJobs(coord.recipeContext(), 10)).map(({ name }) => name)
     assert.equal(names.length, 12)
     assert.deepEqual([names[0], names[6]], ['reports', '/stock/jobs/orders'])

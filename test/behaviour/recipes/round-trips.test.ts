@@ -162,6 +162,6 @@ describe('a call on many items waits for few round trips @slow', () => {
       await Promise.all(names.map((name) => client.jobs(name).submit(1)))
       return async () => assert.equal((await allJobs(client.recipeContext())).length, names.length)
     }
-    assert.equal(await roundTripsOf(prepare, 10), 22)
+    assert.equal(await roundTripsOf(prepare, 10), 17)
   })
 })

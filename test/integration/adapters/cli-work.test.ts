@@ -4,7 +4,6 @@ import { mock } from 'node:test'
 import { connect } from '../../../adapters/clients/client.ts'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { type Coord, joinEnsemble } from '../../../lib/index.ts'
-import { Operator } from '../../../lib/operator/index.ts'
 import { runCli } from './run-cli.ts'
 
 describe('the CLI', () => {
@@ -97,16 +96,6 @@ describe('the CLI', () => {
     assert.equal((await cli('config', '/limit', 'rollback', '1', '--reason', 'too many')).code, 0)
     assert.equal((await coord.getData('/limit')).data, 2)
     assert.equal((await cli('config', '/other')).code, 3)
-  })
-
-  it('counts the draining instances of a service if the member does not, as 0.13.0', async () => {
-    await using instance = await coord.services.register('billing', { url: 'http://10.0.0.5:8080' })
-    await cli('services', 'billing', 'drain', instance.id)
-    await coord.sync()
-    const work = await new Operator(coord).work()
-    const services = work.services.map((service) => ({ ...service, draining: undefined }))
-    mock.method(Operator.prototype, 'work', () => Promise.resolve({ ...work, services }))
-    assert.match((await cli('services')).out, /\/services\/billing +1 +1\n/)
   })
 
   it('identifies a remote client by its name or, without a name, by its address', async () => {

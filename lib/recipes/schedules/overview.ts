@@ -1,20 +1,13 @@
 /** The operator overview of a schedule. */
 
-import type { RecipeContext } from '../api/recipe-context.ts'
-import { nameIn, type ProcessRecord } from '../recipes/common/holder-data.ts'
-import { readNode } from '../recipes/common/nodes.ts'
-import { below } from '../recipes/common/paths.ts'
-import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { lockStatusIn } from '../recipes/locks/lock-status.ts'
-import {
-  completed,
-  type FiringRecord,
-  firingsOf,
-  nextOpen,
-  type SchedulePause,
-  scheduleIn,
-} from '../recipes/schedules/schedule-record.ts'
-import { timesNamed } from '../recipes/schedules/schedule-times.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { nameIn, type ProcessRecord } from '../common/holder-data.ts'
+import { readNode } from '../common/nodes.ts'
+import { below } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { lockStatusIn } from '../locks/lock-status.ts'
+import { completed, type FiringRecord, firingsOf, nextOpen, type SchedulePause, scheduleIn } from './schedule-record.ts'
+import { timesNamed } from './schedule-times.ts'
 
 export interface ScheduleOverview {
   /** The schedule's path. */
@@ -36,8 +29,8 @@ export interface ScheduleOverview {
 }
 
 interface FiringOverview extends FiringRecord {
-  /** The same as `outcome`, but `unknown` if the run's process has gone without recording one. 0.13.0 omits it. */
-  readonly state?: FiringRecord['outcome'] | 'unknown'
+  /** The same as `outcome`, but `unknown` if the run's process has gone without recording one. */
+  readonly state: FiringRecord['outcome'] | 'unknown'
 }
 
 const overdueMs = 60_000

@@ -1,11 +1,11 @@
 /** The operator overview of a live configuration: its revisions and any rollout in progress. */
-import type { RecipeContext } from '../api/recipe-context.ts'
-import { readNode } from '../recipes/common/nodes.ts'
-import { below } from '../recipes/common/paths.ts'
-import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { rollOutName, rollOutOf } from '../recipes/config/revision-records.ts'
-import { type Revision, Revisions } from '../recipes/config/revisions.ts'
-import type { RollOutAudience } from '../recipes/config/rollout.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { readNode } from '../common/nodes.ts'
+import { below } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { rollOutName, rollOutOf } from './revision-records.ts'
+import { type Revision, Revisions } from './revisions.ts'
+import type { RollOutAudience } from './rollout.ts'
 
 export interface ConfigurationOverview {
   /** The configuration's path. */

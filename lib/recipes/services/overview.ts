@@ -1,13 +1,13 @@
 /** The operator overview of a service and its instances. */
 
-import type { RecipeContext } from '../api/recipe-context.ts'
-import { type ProcessRecord, processRecordOf } from '../recipes/common/holder-data.ts'
-import { fromJson } from '../recipes/common/json.ts'
-import { listChildren, readChildren } from '../recipes/common/parents.ts'
-import { isUniqueName, nameOf } from '../recipes/common/paths.ts'
-import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { drainsIn } from '../recipes/services/drains.ts'
-import { instanceOf, type ServiceInstance } from '../recipes/services/service-instance.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { type ProcessRecord, processRecordOf } from '../common/holder-data.ts'
+import { fromJson } from '../common/json.ts'
+import { listChildren, readChildren } from '../common/parents.ts'
+import { isUniqueName, nameOf } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { drainsIn } from './drains.ts'
+import { instanceOf, type ServiceInstance } from './service-instance.ts'
 
 export interface ServiceOverview {
   /** The service's path. */
@@ -16,8 +16,8 @@ export interface ServiceOverview {
   readonly name: string
   /** The total number of instances. `instances` may list fewer. */
   readonly total: number
-  /** The number of those that take no requests. A member of 0.13.0 omits it. */
-  readonly draining?: number
+  /** The number of those that take no requests. */
+  readonly draining: number
   /** The listed instances. */
   readonly instances: readonly InstanceOverview[]
 }

@@ -1,38 +1,32 @@
 /** The operator overview of a `workers` pool and its tasks. */
 
-import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
-import { pushAll } from '../base/arrays.ts'
-import {
-  type Child,
-  childCount,
-  listChildren,
-  readAll,
-  readChildren,
-  readPaths,
-  statsIn,
-} from '../recipes/common/parents.ts'
-import { below } from '../recipes/common/paths.ts'
-import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { parseProgress } from '../recipes/jobs/job-progress.ts'
-import { countDraining, type JobCounts } from '../recipes/jobs/overview.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { pushAll } from '../../base/arrays.ts'
+import { ignoring } from '../../base/errors.ts'
+import type { JobCounts } from '../../core/jobs/index-reads.ts'
+import { fromJson } from '../common/json.ts'
+import { type Child, childCount, listChildren, readAll, readChildren, readPaths, statsIn } from '../common/parents.ts'
+import { below } from '../common/paths.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
 import {
   assignmentOf,
   failureOf,
+  firstLineOf,
   pathsOf,
   steadyMs,
   streakAfter,
   type WorkerStatus,
   type WorkersPaths,
   workerOf,
-} from '../recipes/workers/workers-tree.ts'
+} from './workers-tree.ts'
 
 export interface WorkersOverview extends JobCounts {
   /** The path of the task list. */
   readonly path: string
-  /** The number of workers. `workers` may list fewer. A member of 0.13.0 omits this count and the next. */
-  readonly workerCount?: number
+  /** The number of workers. `workers` may list fewer. */
+  readonly workerCount: number
   /** The number of those that take no new tasks. */
-  readonly draining?: number
+  readonly draining: number
   readonly workers: readonly WorkerOverview[]
   /** Permanently failed tasks, followed by the longest-running tasks, up to the limit. */
   readonly tasks: readonly TaskOverview[]
@@ -87,6 +81,13 @@ export function workersOverview(context: RecipeContext, path: string, limit: num
     const counts = { waiting: Math.max(0, all - held.length - failed), running: held.length, failed }
     return { path, ...counts, workerCount, draining: await countDraining(session, paths.workers), workers, tasks }
   })
+}
+
+/** Counts the workers under `parent` that take no new work. A session that may not read them counts none. */
+export async function countDraining(session: RecipeSession, parent: string): Promise<number> {
+  const reading = listChildren(session, parent).then((names) => readChildren(session, parent, names))
+  const workers = (await reading.catch(ignoring('COORD_NO_AUTH'))) ?? []
+  return workers.filter(({ data, stat }) => workerOf(data, stat).isDraining).length
 }
 
 /** A partition counts as failed from this many failures in a row, which take about 80 s. */
@@ -160,8 +161,8 @@ export async function tasksOf(
     const isGone = item?.type === 'exists' && (item.stat === undefined || item.stat.czxid > stat.czxid)
     const state = isGone ? 'cancelled' : 'running'
     const { attempt: attempts, error, name: worker } = assignmentOf(data, stat)
-    const { waitsForRoomIn } = parseProgress(data)
-    const wait = waitsForRoomIn !== undefined && { waitsForRoomIn }
+    const { waitsForRoomIn } = Object(fromJson(firstLineOf(data))) as { readonly waitsForRoomIn?: unknown }
+    const wait = typeof waitsForRoomIn === 'string' && { waitsForRoomIn }
     return [{ id, state, worker, session: owner, attempts, error, since: stat.ctime, ...wait }]
   })
 }

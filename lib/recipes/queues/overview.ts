@@ -1,12 +1,12 @@
 /** The operator overview of a queue. */
 
-import type { RecipeContext, RecipeSession } from '../api/recipe-context.ts'
-import { minOf } from '../base/arrays.ts'
-import { countIn, listChildren, statsIn } from '../recipes/common/parents.ts'
-import { retryAcrossSessions } from '../recipes/common/retries.ts'
-import { isWaiter } from '../recipes/locks/contenders.ts'
-import { hasLongSequence, listInOrder } from '../recipes/queues/item-order.ts'
-import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from '../recipes/queues/queue-tree.ts'
+import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import { minOf } from '../../base/arrays.ts'
+import { countIn, listChildren, statsIn } from '../common/parents.ts'
+import { retryAcrossSessions } from '../common/retries.ts'
+import { isWaiter } from '../locks/contenders.ts'
+import { hasLongSequence, listInOrder } from './item-order.ts'
+import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from './queue-tree.ts'
 
 export interface QueueOverview {
   /** The queue's path. */
