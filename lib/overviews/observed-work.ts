@@ -117,6 +117,8 @@ export class ObservedWork {
   /** Whether the scrapes call `refresh`, so that `read` need not start one. */
   #isRefreshAwaited = false
   #nextRefreshAt = 0
+  #hasCrashed = false
+  #endWait: (() => void) | undefined
 
   /** `readReplica` reads the member's replica regardless of ACLs. */
   constructor(clock: Clock, readReplica: () => Promise<EnsembleWork>) {
@@ -156,14 +158,23 @@ export class ObservedWork {
     return this.#refreshing
   }
 
+  /** The timers of a simulated process stop when it crashes, so no scrape may wait for it any longer. */
+  onCrash(): void {
+    this.#hasCrashed = true
+    this.#endWait?.()
+  }
+
   #startRefresh(reader: Reader, creditMs: number): void {
     const isUsed = this.#usesJobs || this.#queuePaths.size + this.#workersPaths.size > 0 || this.#isPollDue
     const mayRead = this.#refreshing === undefined && this.#clock.now() + creditMs >= this.#nextRefreshAt
-    if (!isUsed || !mayRead || reader.state !== 'connected') return
+    if (!isUsed || !mayRead || this.#hasCrashed || reader.state !== 'connected') return
     const refreshed = this.#readAgain(reader).then(() => {
       this.#refreshing = undefined
     })
-    this.#refreshing = atMost(this.#clock, waitMsMax, refreshed)
+    const crashed = new Promise<void>((resolve) => {
+      this.#endWait = resolve
+    })
+    this.#refreshing = atMost(this.#clock, waitMsMax, Promise.race([refreshed, crashed]))
   }
 
   read(reader: Reader): WorkReading {
