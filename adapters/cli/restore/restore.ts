@@ -20,6 +20,8 @@ type Blocker = Obstacle | 'inUse' | 'unknownScheme'
 
 const blockers: Readonly<Record<Blocker, string>> = {
   steps: 'have durable steps, which only restoreFrom can restore: skip the job or its queue with --exclude PATH',
+  order:
+    'would run after later jobs with the same order key: restore to another path, skip the job with --exclude PATH, or first delete the later jobs with `rm`',
   renumbered:
     'have a sequence number that the target has reused for another value: restore to another path, skip the parent with --exclude PATH, or discard the newer nodes with --delete',
   ephemeral: 'would overwrite an ephemeral node: stop its owner, or use --exclude PATH',

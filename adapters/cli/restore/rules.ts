@@ -4,6 +4,7 @@
  */
 import { pathLengthMax } from '../../../lib/api/values/size-limits.ts'
 import { ignoring } from '../../../lib/base/errors.ts'
+import { deadLetterLabelsOf } from '../../../lib/core/jobs/records/records.ts'
 import { type Acl, areSame, isOpen, openAcl } from '../../../lib/core/tree/acl.ts'
 import { isSystemPath } from '../../../lib/core/tree/data-tree.ts'
 import { inheritedAcl, widenedMark, withoutMark } from '../../../lib/core/tree/inherited-acl.ts'
@@ -25,12 +26,10 @@ import {
 } from '../copy-tree.ts'
 import { isEphemeral, moved } from '../walk-tree.ts'
 import type { Backup } from './backup.ts'
-
-/** The folders of a job queue in which a job's node can be, under the job's name. */
-const jobFolders: readonly string[] = ['items', 'failed', 'ended']
+import { JobComparison, jobFolders } from './job-comparison.ts'
 
 /** A reason to reject the restore. */
-export type Obstacle = 'steps' | 'renumbered' | 'ephemeral' | 'expiring' | 'invalidPath'
+export type Obstacle = 'steps' | 'order' | 'renumbered' | 'ephemeral' | 'expiring' | 'invalidPath'
 /** A deviation from the backup, of which the operator is notified. */
 export type Remark = 'newer' | 'ids' | 'ttl' | 'mode' | 'message'
 
@@ -50,6 +49,8 @@ export class RestoreRules implements CopyRules {
   readonly #listener: RuleListener
   /** The ACLs of the parents that are open in the backup, but inherit at the target, by their paths in the backup. */
   readonly #protected = new Map<string, Acl>()
+  /** By the path of the queue in the backup. */
+  readonly #jobs = new Map<string, JobComparison>()
 
   constructor(options: RuleOptions, listener: RuleListener = {}) {
     this.#options = options
@@ -81,9 +82,12 @@ export class RestoreRules implements CopyRules {
     const place = from.placeOf(path)
     const [folder = '', job, inner] = place?.names ?? []
     if (place?.layout === jobsLayout && job !== undefined && jobFolders.includes(folder)) {
-      if (await this.#isSuperseded(place.root, job))
+      const jobs = this.#jobsAt(place.root)
+      if (await jobs.isSuperseded(`${folder}/${job}`))
         return inner === undefined ? this.#remark('newer', path, 'skip') : 'skip'
       if (there === undefined && from.hasStepHistory(place.root, path)) return this.#reject('steps', path)
+      if (there === undefined && inner === undefined && (await jobs.isOvertaken(`${folder}/${job}`)))
+        return this.#reject('order', `${path} (order key ${JSON.stringify(deadLetterLabelsOf(node.data).orderKey)})`)
     }
     if (there !== undefined) return this.#treatmentOfExisting({ ...comparison, there }, node)
     if (nameOf(path) === '.ids') return this.#remark('ids', path, 'copy')
@@ -118,21 +122,12 @@ export class RestoreRules implements CopyRules {
     return place?.layout.unit?.recordsProgress === true && place.names.length > 0
   }
 
-  /** Whether the job with this name has ended, or was retried or replaced, since the backup. */
-  async #isSuperseded(root: string, name: string): Promise<boolean> {
-    const { from, to, fromPath, toPath } = this.#options
-    const differs = async (folder: string): Promise<boolean> => {
-      const path = below(below(root, folder), name)
-      const target = moved(path, fromPath, toPath)
-      const there = (await to.exists(target)) && (await to.getData(target).catch(ignoring('COORD_NO_NODE')))
-      if (there === undefined) return false
-      const node = from.tree.find(path)
-      return (
-        node === undefined ||
-        !(isSameData(node.data, there.data) || isSameData((await from.getData(path)).data, there.data))
-      )
-    }
-    return (await Promise.all(jobFolders.map(differs))).includes(true)
+  #jobsAt(root: string): JobComparison {
+    const { from, to, fromPath, toPath, deletes } = this.#options
+    const jobs =
+      this.#jobs.get(root) ?? new JobComparison({ from, to, root, target: moved(root, fromPath, toPath), deletes })
+    this.#jobs.set(root, jobs)
+    return jobs
   }
 
   async mayDelete(target: string): Promise<boolean> {
