@@ -110,6 +110,27 @@ describe('a test ensemble', () => {
     assert.equal((await ensemble.until(b.lock('/lock'))).held, true)
   })
 
+  it('stops the timers of a coord while its member is paused, and for good once it has crashed', async () => {
+    await using ensemble = await createTestEnsemble({ size: 3 })
+    const [a, b] = ensemble.coords
+    const fired: string[] = []
+    const start = ensemble.now
+    const note = (name: string) => () => fired.push(`${name} at ${ensemble.now - start}`)
+    void ensemble.sleep(100).then(note('test'))
+    void ensemble.sleep(100, a).then(note('paused'))
+    void ensemble.sleep(100, b).then(note('crashed'))
+    ensemble.pause(a, 500)
+    ensemble.crash(b)
+    await ensemble.advance(1000)
+    assert.deepEqual(fired, ['test at 100', 'paused at 500'])
+
+    const restarted = await ensemble.restart(b)
+    void ensemble.sleep(0, b).then(note('crashed'))
+    await ensemble.until(ensemble.sleep(100, restarted))
+    assert.equal(fired.length, 2)
+    await assert.rejects(ensemble.sleep(1, {} as never), /does not belong to this test ensemble/)
+  })
+
   it('rejects invalid options, and invalid durations passed to advance(), sleep() or pause()', async () => {
     const odd = (value: unknown): never => value as never
     await assert.rejects(createTestEnsemble(odd(3)), TypeError)
