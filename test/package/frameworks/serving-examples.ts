@@ -20,6 +20,7 @@ export const servingExamples: Readonly<Record<string, Example>> = {
   'chat/server.mjs': {},
   'fleet/service.ts': { request: ['PUT', '/config', { itemsMax: 3 }], limitsItsWait: true },
   'microservices/main.ts': { ...order, limitsItsWait: true },
+  'rooms/server.mjs': { request: ['GET', '/rooms/notes'] },
   'shop/shop.ts': { ...order, closesNoServer: true },
   'webhooks/service.ts': { request: ['PUT', '/endpoints/shop', { url: 'http://127.0.0.1', secret: 'a-secret' }] },
   'workers/server.ts': { ...visit, limitsItsWait: true },
