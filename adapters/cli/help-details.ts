@@ -54,6 +54,7 @@ export const details: Readonly<Record<string, readonly string[]>> = {
   keys: ['For a store in a namespace, NAME is its full path.'],
   schedules: [recipeListing],
   workers: [drain, recipeListing],
+  entities: [drain, recipeListing],
   services: [drain, recipeListing],
   config: ['It lists the last 20 revisions. A rollback also cancels an open rollout.', recipeListing],
   lock: [

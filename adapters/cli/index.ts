@@ -27,7 +27,7 @@ export type {
   StatView,
 } from '../../lib/operator/shapes.ts'
 export type { Usage } from '../../lib/operator/usage.ts'
-export type { QueueView, WorkersView } from '../../lib/operator/work.ts'
+export type { EntitiesView, OwnerView, QueueView, WorkersView } from '../../lib/operator/work.ts'
 export type { ConfigurationOverview } from '../../lib/recipes/config/overview.ts'
 export type { ScheduleOverview } from '../../lib/recipes/schedules/overview.ts'
 export type { ServiceOverview } from '../../lib/recipes/services/overview.ts'

@@ -20,7 +20,7 @@ import type {
   StatView,
 } from '../../lib/operator/shapes.ts'
 import type { Usage } from '../../lib/operator/usage.ts'
-import type { QueueView, WorkersView } from '../../lib/operator/work.ts'
+import type { EntitiesView, OwnerView, QueueView, WorkersView } from '../../lib/operator/work.ts'
 import type { ConfigurationOverview } from '../../lib/recipes/config/overview.ts'
 import type { ScheduleOverview } from '../../lib/recipes/schedules/overview.ts'
 import type { ServiceOverview } from '../../lib/recipes/services/overview.ts'
@@ -78,11 +78,14 @@ export interface JsonOutput {
   'schedules NAME': ScheduleOverview
   workers: readonly WorkersView[]
   'workers PATH': WorkersView
+  entities: readonly EntitiesView[]
+  'entities PATH': EntitiesView
+  'entities PATH owner KEY': KeyOwner
   services: readonly ServiceOverview[]
   'services NAME': ServiceOverview
   config: readonly ConfigurationOverview[]
   'config PATH': ConfigurationOverview
-  /** An action of `jobs`, `queues`, `schedules`, `workers`, `services` or `config`, such as `retry` or `pause`. */
+  /** An action on a recipe, such as `jobs NAME retry` or `schedules NAME pause`. */
   ACTION: ChangeReport
   keys: readonly StoreSummary[]
   'keys NAME': readonly KeySummary[]
@@ -253,4 +256,12 @@ export interface SnapshotReport extends Omit<SnapshotInfo, 'zxid'> {
 export interface CopyReport extends CopyCounts {
   /** With `--dry-run` or `--verify`, the paths that differ. */
   readonly differences?: readonly string[]
+}
+
+/** The owner of an entity's key. */
+export interface KeyOwner {
+  /** The id of the partition to which the key hashes. */
+  readonly partition: string
+  /** Absent while the partition has no owner. */
+  readonly owner: OwnerView | undefined
 }

@@ -9,6 +9,7 @@ import { Barrier } from '../recipes/barriers/barrier.ts'
 import { DoubleBarrier } from '../recipes/barriers/double-barrier.ts'
 import { Counter } from '../recipes/counters/counter.ts'
 import { Ids, Names } from '../recipes/counters/names.ts'
+import { Entities } from '../recipes/entities/entities.ts'
 import { Job } from '../recipes/jobs/job.ts'
 import { JobGroup } from '../recipes/jobs/job-group.ts'
 import { Jobs } from '../recipes/jobs/jobs.ts'
@@ -29,7 +30,7 @@ export function tagClasses(): void {
   const classes = [
     ...[Emitter, Transaction, Watch, Held, MultiLock, Semaphore, FenceGate, Barrier, DoubleBarrier],
     ...[Job, JobGroup, Jobs, Workers, SubmittedTask, Queue, SynchronousQueue, Topic, TopicSubscription],
-    ...[Registration, Names, Ids, Counter, KeyValue, RateLimit],
+    ...[Registration, Names, Ids, Counter, KeyValue, RateLimit, Entities],
   ]
   for (const { prototype } of classes)
     Object.defineProperty(prototype, Symbol.toStringTag, {

@@ -1,5 +1,5 @@
 /**
- * Decides what counts as a problem of a job queue, queue, schedule, task list or service, for the dashboard's overview
+ * Decides what counts as a problem of a recipe, such as a job queue or a service, for the dashboard's overview
  * and the CLI. This file is bundled for the browser, so it may import only types and run-text.ts.
  */
 import { shortageOf, unfinishedTexts } from './run-text.ts'
@@ -34,7 +34,7 @@ const hangingMs = 3_600_000
 
 /** Returns all problems, with failures before warnings, and then by descending count. */
 export function findTroubles(work: Partial<WorkList>, now: number, wording: Wording): readonly Trouble[] {
-  const { jobs = [], queues = [], schedules = [], workers = [], services = [] } = work
+  const { jobs = [], queues = [], schedules = [], workers = [], entities = [], services = [] } = work
   const { duration, plural, waiting: waitingText, paused: pausedText } = wording
   const troubles: Trouble[] = []
   const add = (view: string, of: string, state: Trouble['state'], text: string, count: number = 1): void => {
@@ -79,6 +79,10 @@ export function findTroubles(work: Partial<WorkList>, now: number, wording: Word
     if (failed > 0) add('workers', path, 'bad', `${plural(failed, 'task')} failed`, failed)
     if (waiting > 0 && shortage !== undefined)
       add('workers', path, 'bad', `${waitingText(waiting, 'task')}, but ${shortage}`, waiting)
+  }
+  for (const { path, owners, draining } of entities) {
+    const shortage = shortageOf('owners', owners.length, draining)
+    if (shortage !== undefined) add('entities', path, 'bad', `serves no keys: ${shortage}`)
   }
   for (const { path, total, draining } of services) {
     const shortage = shortageOf('instances', total, draining)

@@ -1,4 +1,4 @@
-/** Finds and summarizes the job queues, queues, schedules, workers, services and configuration anywhere in the tree. */
+/** Finds and summarizes the recipes that operators see, such as job queues and schedules, anywhere in the tree. */
 
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
@@ -7,6 +7,7 @@ import { dispatchedQueues } from '../overviews/job-queues.ts'
 import { listedLayouts, type WorkKind } from '../overviews/layouts.ts'
 import { isTransient } from '../recipes/common/failures.ts'
 import type { ConfigurationOverview } from '../recipes/config/overview.ts'
+import type { EntitiesOverview, OwnerOverview } from '../recipes/entities/overview.ts'
 import type { JobsOverview } from '../recipes/jobs/overview.ts'
 import type { QueueItemOverview, QueueOverview } from '../recipes/queues/overview.ts'
 import type { ScheduleOverview } from '../recipes/schedules/overview.ts'
@@ -39,6 +40,18 @@ export interface WorkersView extends Omit<WorkersOverview, 'tasks' | 'workers'> 
   readonly tasks: readonly TaskView[]
 }
 
+/** A kind of entity, with the process of each owner. */
+export interface EntitiesView extends Omit<EntitiesOverview, 'owners'> {
+  /** All processes that run the recipe, sorted by address. */
+  readonly owners: readonly OwnerView[]
+}
+
+/** An owner of entities. */
+export interface OwnerView extends Omit<OwnerOverview, 'session'> {
+  /** Its process, whose `address` is that of its connection to the ensemble. */
+  readonly process: ProcessView
+}
+
 /**
  * A task or job as shown to operators. If it is assigned to a worker, the view also identifies the worker's process.
  */
@@ -59,6 +72,7 @@ export interface WorkList extends PossiblyStale {
   readonly queues: readonly QueueView[]
   readonly schedules: readonly ScheduleOverview[]
   readonly workers: readonly WorkersView[]
+  readonly entities: readonly EntitiesView[]
   readonly services: readonly ServiceOverview[]
   readonly configurations: readonly ConfigurationOverview[]
   /** The paths of recipes whose nodes contain data in an unexpected format. Absent if there are none. */
@@ -88,6 +102,7 @@ export async function workOf(
     jobs: [],
     queue: [],
     schedule: [],
+    entities: [],
     workers: [],
     service: [],
     configuration: [],
@@ -129,6 +144,10 @@ export async function workOf(
       ...counts,
       workers: workers.map((worker) => owned(worker, ownerOf)),
       tasks: tasks.map((task) => owned(task, ownerOf)),
+    })),
+    entities: (await all('entities')).map(({ owners, ...counts }) => ({
+      ...counts,
+      owners: owners.map(({ session, ...owner }) => ({ ...owner, process: ownerOf(session) })),
     })),
     services: await all('service'),
     configurations: await all('configuration'),

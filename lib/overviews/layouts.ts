@@ -5,6 +5,7 @@ import type { NodeReader } from '../recipes/common/node-reader.ts'
 import { nameOf, parentOf } from '../recipes/common/paths.ts'
 import { configurationLayout } from '../recipes/config/layout.ts'
 import { counterLayout, namesLayout } from '../recipes/counters/layout.ts'
+import { entitiesLayout } from '../recipes/entities/layout.ts'
 import type * as recipes from '../recipes/functions.ts'
 import { groupLayout } from '../recipes/groups/layout.ts'
 import { jobsLayout } from '../recipes/jobs/layout.ts'
@@ -18,13 +19,14 @@ import { topicLayout } from '../recipes/topics/layout.ts'
 import { workersLayout } from '../recipes/workers/layout.ts'
 
 /** The kinds of recipe that the operator's tools list. If a node could be the root of two, the earlier one wins. */
-export const workKinds = ['jobs', 'queue', 'schedule', 'workers', 'service', 'configuration'] as const
+export const workKinds = ['jobs', 'queue', 'schedule', 'entities', 'workers', 'service', 'configuration'] as const
 export type WorkKind = (typeof workKinds)[number]
 
 export const listedLayouts = {
   jobs: jobsLayout,
   queue: queueLayout,
   schedule: scheduleLayout,
+  entities: entitiesLayout,
   workers: workersLayout,
   service: serviceLayout,
   configuration: configurationLayout,
@@ -38,6 +40,7 @@ const layoutsByRecipe: Readonly<Record<keyof typeof recipes, (typeof listedLayou
   counter: counterLayout,
   doubleBarrier: barrierLayout,
   elect: lockLayout,
+  entities: entitiesLayout,
   group: groupLayout,
   jobs: jobsLayout,
   keyValue: keyValueLayout,

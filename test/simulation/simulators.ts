@@ -58,6 +58,11 @@ export const simulators: Readonly<Record<string, Simulator>> = {
     tests: ['shop/sample'],
     seeds: 1,
   },
+  entities: {
+    checks: 'each key has one owner and loses no save under faults and deploys, and is served again',
+    tests: ['simulation/entities/'],
+    seeds: 1,
+  },
   lease: {
     checks: 'replicas with a bootstrap lease form one ensemble at a time, and stay available',
     tests: ['simulation/lease/'],

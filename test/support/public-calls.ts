@@ -24,6 +24,7 @@ const nothing = () => {}
 const close = (handle: { close(): Promise<void> }) => handle.close()
 const release = (handle: { release(): Promise<void> }) => handle.release()
 const instance = { url: 'http://10.0.0.5:8080' }
+export const entityOptions = { address: 'http://a.example', load: String, unload: nothing }
 const audience = { percent: 50 }
 
 /** Resolves with the first argument that `start` passes to its callback. The callback runs until its signal aborts. */
@@ -61,6 +62,7 @@ add('Client', (client) => client, {
   delete: (client) => client.delete('/a', { recursive: true }),
   deleteQuota: (client) => client.deleteQuota('/a'),
   durably: (client) => client.durably(() => client.create('/a')),
+  entities: (client, options) => client.entities('/a', { ...entityOptions, ...options }),
   exists: (client) => client.exists('/a'),
   getAcl: (client) => client.getAcl('/a'),
   getAllChildrenNumber: (client) => client.getAllChildrenNumber('/a'),
@@ -287,6 +289,20 @@ add('Worker', (client) => client.jobs('a').work(nothing), { 'close, of jobs': cl
 add('Worker', runningTask, { 'close, with a running task': async ({ handle }) => close(await handle) })
 add('Worker', runningJob, { 'close, with a running job': async ({ handle }) => close(await handle) })
 add('TaskRun', runningTask, { report: ({ run }) => run.report(1) })
+add('Entities', (client) => client.entities('/a', entityOptions), {
+  close,
+  drain: (entities, options) => entities.drain(options),
+  use: (entities, options) => entities.use('b', nothing, options),
+})
+add(
+  'Entities',
+  async (client) => {
+    const entities = await client.entities('/a', entityOptions)
+    await entities.drain()
+    return entities
+  },
+  { route: (entities, options) => entities.route('b', nothing, nothing, options) },
+)
 add('Jobs', (client) => client.jobs('a'), {
   counts: (jobs) => jobs.counts(),
   failed: (jobs) => jobs.failed(),

@@ -16,7 +16,7 @@ import { Overview } from './overview.ts'
 import { type Polled, usePolled } from './server.ts'
 import { Sessions } from './sessions.ts'
 import { Tree } from './tree.ts'
-import { configurations, queues, schedules, services, workers } from './work.ts'
+import { configurations, entities, queues, schedules, services, workers } from './work.ts'
 
 /** A view's title and component. `of` is the path or name of the entry to show; without it, the view shows a list. */
 type View = readonly [title: string, show: (props: { of: string | undefined }) => ComponentChild]
@@ -35,6 +35,7 @@ const groups: Readonly<Record<string, Views>> = {
     queues: ofKind(queues),
     schedules: ofKind(schedules),
     workers: ofKind(workers),
+    entities: ofKind(entities),
     services: ofKind(services),
     configuration: ofKind(configurations),
   },

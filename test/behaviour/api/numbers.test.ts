@@ -2,10 +2,12 @@
  * Environment variables and forms supply numbers as strings. Errors must quote them, because "not 2" would suggest that
  * the number 2 is invalid.
  */
+
 import assert from 'node:assert/strict'
 import type { Coord } from 'embedded-coord'
 import { joinEnsemble, memberFromEnvironment } from 'embedded-coord'
 import { createTestEnsemble } from 'embedded-coord/testing'
+import { entityOptions } from '../../support/public-calls.ts'
 
 const two = '2' as unknown as number
 
@@ -37,6 +39,7 @@ const calls: Readonly<Record<string, (coord: Coord<unknown>) => unknown>> = {
   'jobs.work capacity': (coord) => coord.jobs('mails').work(() => {}, { capacity: two }),
   'jobs.work attempts': (coord) => coord.jobs('mails').work(() => {}, { attempts: two }),
   'workers attempts': (coord) => coord.workers('/w', { attempts: two }),
+  'entities idleMs': (coord) => coord.entities('/e', { ...entityOptions, idleMs: two }),
   'setQuota count': (coord) => coord.setQuota('/a', { count: two }),
   'claim keptMs': (coord) => coord.claim('key', { keptMs: two }),
   'close timeoutMs': (coord) => coord.close({ timeoutMs: two }),

@@ -19,8 +19,8 @@ const requestLimitMs = process.env['MEMBER'] === 'remote' ? 11_050 : 10_200
 
 /** The calls that wait through an outage. The manual lists each of them by its method name. */
 const waiting = `
-  Barrier.wait Client.cache Client.lock Client.lockAll Client.runOnce Client.treeCache Client.withLock
-  Coord.ready DoubleBarrier.enter DoubleBarrier.leave Group.join Group.watch GroupMembership.update Job.result JobRun.child
+  Barrier.wait Client.cache Client.entities Client.lock Client.lockAll Client.runOnce Client.treeCache Client.withLock
+  Coord.ready DoubleBarrier.enter DoubleBarrier.leave Entities.route Group.join Group.watch GroupMembership.update Job.result JobRun.child
   JobRun.sleep JobRun.step JobRun.waitFor Jobs.work Names.watch Queue.take QueueItem.done RateLimit.take
   Registration.drain Registration.resume Registration.update Semaphore.acquire ServiceView.pick Services.register
   Services.watch SubmittedTask.finished SynchronousQueue.take Topic.subscribe Watch.next Workers.work
@@ -137,7 +137,7 @@ describe('a public method without a quorum @slow', () => {
     const methods = report.matchAll(/^\.(?:\/recipes)? type (\w+) \{\} \.(\w+) \(\)(?:#\d)? returns Promise/gm)
     // The application implements these types. `outcomesOf` ends with `leave`, and `exportSnapshot` needs only the disk.
     const others =
-      /^(?:AnyRecipeTarget|Archive|AuthScheme|BootstrapLease|ChildJobQueue|JoinOptions|LevelDatabase)\.|^Coord\.(?:leave|exportSnapshot)/
+      /^(?:AnyRecipeTarget|Archive|AuthScheme|BootstrapLease|ChildJobQueue|EntitiesOptions|JoinOptions|LevelDatabase)\.|^Coord\.(?:leave|exportSnapshot)/
     const forgotten = Array.from(methods, ([, type, method]) => `${type}.${method}`).filter(
       (name) => !rows.has(name) && !rows.has(name.replace(/^(?:Coord|Session)\./, 'Client.')) && !others.test(name),
     )

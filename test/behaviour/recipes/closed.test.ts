@@ -2,8 +2,10 @@
  * Calls on a closed client reject instead of throwing, so a late request cannot crash the process with an uncaught
  * exception.
  */
+
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 import { uncaughtDuring } from '../../support/uncaught.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
@@ -41,6 +43,7 @@ const calls: Readonly<Record<string, (coord: Coord<unknown>) => Promise<unknown>
   'group.watch': (coord) => coord.group('/a').watch(),
   'workers.submit': (coord) => coord.workers('/a').submit(1),
   'workers.work': (coord) => coord.workers('/a').work(() => {}),
+  entities: (coord) => coord.entities('/a', entityOptions),
   'jobs.submit': (coord) => coord.jobs('a').submit(1),
   'jobs.work': (coord) => coord.jobs('a').work(() => {}),
   publish: (coord) => coord.topic('/a').publish(1),

@@ -1,8 +1,10 @@
 /** Recipes of a lost session or a closed client reject their calls instead of waiting indefinitely. */
+
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import * as recipes from '../../../lib/recipes/index.ts'
 import { rejectsWith } from '../../integration/sockets/fixture.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 import { warningsDuring } from '../../support/uncaught.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
@@ -31,6 +33,7 @@ describe('a recipe whose session is lost', () => {
       recipes.services(session).watch('other'),
       recipes.group(session, '/crew').join(),
       recipes.cache(session, '/value'),
+      recipes.entities(session, '/rooms', entityOptions),
       recipes.workers(session, '/jobs').work(() => {}),
     ]
     await ensemble.until(Promise.all(late.map((call) => rejectsWith('COORD_SESSION_EXPIRED', call))))

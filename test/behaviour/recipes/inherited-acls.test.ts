@@ -1,4 +1,5 @@
 /** A recipe's nodes inherit their parent's ACL and follow its changes (docs/guides/access-control.md). */
+
 import assert from 'node:assert/strict'
 import { promisify } from 'node:util'
 import { Server } from 'socket.io'
@@ -9,6 +10,7 @@ import { aclLimits } from '../../../lib/core/tree/acl.ts'
 import { type AclEntry, type Client, CREATOR_ALL_ACL, digestId, OPEN_ACL, READ_ACL } from '../../../lib/index.ts'
 import { Operator } from '../../../lib/operator/index.ts'
 import { codeOf } from '../../support/outcomes.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { aborted } from './fixture.ts'
 
@@ -101,6 +103,10 @@ const recipes: Readonly<Record<string, (app: App, options: Options) => Promise<(
     const workers = app.workers('/a', options)
     await workers.submit(1)
     return () => same(new Promise((resolve) => void workers.work((value) => resolve(value))), 1)
+  },
+  async entities(app, options) {
+    const entities = await app.entities('/a', { ...entityOptions, ...options })
+    return () => same(entities.use('b', String), 'b').then(() => entities.close())
   },
   async group(app, options) {
     const membership = await app.group('/a', options).join(1)

@@ -1,7 +1,9 @@
 /** Every call that starts something long-lived waits for a quorum, instead of rejecting after the request timeout. */
+
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 
 type Start = (coord: Coord<unknown>, options: { readonly signal?: AbortSignal }) => Promise<unknown>
 
@@ -14,6 +16,7 @@ const starts: Readonly<Record<string, Start>> = {
   'services.register': (coord, options) => coord.services.register('api', { url: 'http://api.test' }, options),
   'services.watch': (coord, options) => coord.services.watch('api', options),
   'topic.subscribe': (coord, options) => coord.topic('/news').subscribe(() => {}, options),
+  entities: (coord, options) => coord.entities('/rooms', { ...entityOptions, ...options }),
   'jobs.work': (coord, options) => coord.jobs('mails').work(() => {}, options),
   'workers.work': (coord, options) => coord.workers('/tasks').work(() => {}, options),
 }

@@ -1,11 +1,13 @@
 /**
  * Recipes whose nodes have an ACL. An unauthenticated session can neither release their locks nor change their items.
  */
+
 import assert from 'node:assert/strict'
 import { type AclEntry, type Client, CREATOR_ALL_ACL } from 'embedded-coord'
 import type { Held, Lock } from 'embedded-coord/recipes'
 import * as recipes from 'embedded-coord/recipes'
 import { codeOf } from '../../support/outcomes.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 import { joinEnsemble } from '../modes/mode.ts'
 
 const acl = CREATOR_ALL_ACL
@@ -44,6 +46,7 @@ async function useAll(coord: Texts, options: Options | undefined): Promise<Lock>
   await coord.names('/names', options).bind('one', 'other')
   await coord.group('/crew', options).join('ann')
   await coord.workers('/tasks', options).submit('resize')
+  await coord.entities('/rooms', { ...entityOptions, ...options })
   assert.equal(await coord.claim('nightly', options), true)
   const elected = new Promise<Held>((resolve) => {
     coord.elect('/leader', { onElected: resolve, ...options })

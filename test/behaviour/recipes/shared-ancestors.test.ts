@@ -1,8 +1,10 @@
 /** The ACL of one recipe protects its own nodes, and does not lock other identities out of the nodes above them. */
+
 import assert from 'node:assert/strict'
 import { type Client, CREATOR_ALL_ACL, digestId, joinEnsemble, READ_ACL, type RecipeAcl } from 'embedded-coord'
 import { claim } from 'embedded-coord/recipes'
 import { codeOf } from '../../support/outcomes.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
 const acl = CREATOR_ALL_ACL
@@ -42,6 +44,7 @@ const recipes: Record<string, (client: Client, name: string, options?: RecipeAcl
   },
   group: (client, name, options) => client.group(`/a/${name}`, options).join('ann'),
   workers: (client, name, options) => client.workers(`/a/${name}`, options).submit(1),
+  entities: (client, name, options) => client.entities(`/a/${name}`, { ...entityOptions, ...options }),
   jobs: async (client, name, options) => {
     await client.jobs(name, options).work(() => 1)
     await (await client.jobs(name, options).submit(1)).result()

@@ -54,7 +54,7 @@ describe('the CLI', () => {
   })
 
   it('lists and modifies queues, schedules, workers, services and configuration', async () => {
-    for (const command of ['queues', 'schedules', 'workers', 'services', 'config'])
+    for (const command of ['queues', 'schedules', 'workers', 'entities', 'services', 'config'])
       assert.match((await cli(command)).error, /^there is no /)
     const mails = coord.queue('/mails')
     const id = await mails.put('ann')

@@ -98,6 +98,7 @@ async function begin(coord: Coord<unknown>): Promise<readonly string[]> {
     await one.report?.('half')
     await new Promise((resolve) => one.signal.addEventListener('abort', resolve))
   }
+  await coord.entities('/rooms', { address: 'http://a.example', load: String, unload: String })
   const pictures = coord.workers('/pictures', { attempts: 1 })
   const mails = coord.jobs('mails')
   for (const worker of [
@@ -164,9 +165,10 @@ describe('CLI and dashboard JSON output @slow', () => {
     for (const command of ['status', 'why', 'who', 'sessions', 'processes', 'events', 'history', 'jobs'] as const)
       await print(command, command)
     for (const command of ['can-stop', 'voters', 'ls', 'tree', 'du'] as const) await print(command, command)
-    for (const command of ['queues', 'schedules', 'workers', 'services', 'config'] as const)
+    for (const command of ['queues', 'schedules', 'workers', 'entities', 'services', 'config'] as const)
       await print(command, command)
     await coord.keyValue('codes').add('ann')
+    await print('entities PATH owner KEY', 'entities', '/rooms', 'owner', 'lobby')
     await print('keys', 'keys')
     await print('keys NAME', 'keys', 'codes')
     await print('who PATH', 'who', '/locks/ledger')

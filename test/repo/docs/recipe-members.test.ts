@@ -42,6 +42,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
     handles: { Step: 'step' },
     data: 'ChildJobOptions RetryJobOptions StepOptions StepStatus WaitForOptions',
   },
+  entities: { functions: 'entities', handles: { Entities: 'rooms' }, data: 'EntitiesOptions EntityOwner' },
   'fencing-tokens': {
     functions: 'sqlGuard fenceHeader fenceHeaders FenceGate',
     handles: { FenceGate: 'gate' },

@@ -1,9 +1,11 @@
 /** The cycles of the leak tests. Each uses a recipe with a name that never repeats. */
+
 import type { AnyValue } from '../../../lib/api/values/values.ts'
 import { type Client, OPEN_ACL } from '../../../lib/index.ts'
 import type { JobWorkOptions } from '../../../lib/recipes/index.ts'
 import { sleep } from '../../../lib/system/sleep.ts'
 import { aborted, type Work } from '../../behaviour/recipes/fixture.ts'
+import { entityOptions } from '../../support/public-calls.ts'
 
 export type Cycle = (client: Client, id: string) => Promise<unknown>
 type Abortable = { readonly signal: AbortSignal }
@@ -138,6 +140,10 @@ export const cycles: Record<string, Cycle> = {
   'workers, tasks': async (client) => {
     await once(client, 'w', () => client.workers('/kept/w').work(nothing, { capacity: 50 }))
     await (await client.workers('/kept/w').submit(1)).finished({ signal })
+  },
+  'entities, unique key': async (client, id) => {
+    const rooms = await once(client, 'e', () => client.entities('/kept/e', { ...entityOptions, idleMs: 1 }))
+    await rooms.route(`${id}`, () => rooms.use(`${id}`, nothing, { signal }), nothing, { signal })
   },
   'workers, unique path': async (client, id) => {
     const w = client.workers(`/w/${id}`),

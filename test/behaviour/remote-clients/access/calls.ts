@@ -3,7 +3,7 @@
  * that it calls. The rows run in this order.
  */
 import { type Client, OPEN_ACL } from '../../../../lib/index.ts'
-import { rows } from '../../../support/public-calls.ts'
+import { entityOptions, rows } from '../../../support/public-calls.ts'
 import { day, limit, secret, type TenantData } from './tenant-data.ts'
 
 type Options = { readonly signal: AbortSignal }
@@ -186,6 +186,12 @@ const grows: Calls = {
       c.workers('/workers').work((_, run) => run.report(1), o),
       async () => (await c.workers('/workers').submit(2)).finished(o),
     ),
+  'Client.entities, Entities.route, Entities.use, Entities.drain': (c, o) =>
+    withHandle(c.entities('/entities', { ...entityOptions, ...o }), async (entities) => {
+      const here = () => entities.use('key', String)
+      await entities.route('key', here, here, o)
+      await entities.drain(o)
+    }),
   'Client.claim': (c) => c.claim('new'),
   'Client.runOnce': (c, o) => c.runOnce('new', () => {}, o),
   'Barrier.set': (c) => c.barrier('/new').set(),

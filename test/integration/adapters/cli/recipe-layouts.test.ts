@@ -10,6 +10,7 @@ import { allLayouts, listedLayouts, type WorkKind, workKinds } from '../../../..
 import { localContext } from '../../../../lib/overviews/local-context.ts'
 import { nodesOf } from '../../../../lib/recipes/common/node-reader.ts'
 import { releases, releasesSince } from '../../../released/build.ts'
+import { entityOptions } from '../../../support/public-calls.ts'
 import { folderFor } from '../../../support/temp-folder.ts'
 import { until } from '../../../support/until.ts'
 import { runCli } from '../run-cli.ts'
@@ -92,6 +93,13 @@ const recipes: Record<WorkKind, { path: string; states: Record<string, Arrange> 
       },
     },
   },
+  entities: {
+    path: '/x',
+    states: {
+      'an owner': (coord) => coord.entities('/x', entityOptions),
+      'no owner': async (coord) => (await coord.entities('/x', entityOptions)).close(),
+    },
+  },
   workers: {
     path: '/x',
     states: {
@@ -102,6 +110,11 @@ const recipes: Record<WorkKind, { path: string; states: Record<string, Arrange> 
         for (const path of ['/x', '/x/tasks']) await coord.setAcl(path, acl)
       },
       'partitions and no worker': (coord) => coord.workers('/x').partition({ a: 1 }),
+      "an application's node named entities": async (coord) => {
+        await coord.workers('/x').partition({ a: 1 })
+        await coord.workers('/x').work(untilAborted)
+        await coord.create('/x/entities')
+      },
       'only a worker': (coord) => coord.workers('/x').work(() => {}),
       'a running task': async (coord) => {
         await coord.workers('/x').work(untilAborted)
@@ -133,6 +146,7 @@ const ownNodes: Record<string, Arrange> = {
   ),
   'tasks and inbox': plant('/app/ann/tasks/t-1', '/app/ann/tasks/k-1', `/app/ann/inbox/${hex}`, '/app/db/partition'),
   'a node below services': plant(`/app/services/billing/${hex}`),
+  entities: plant('/app/model/entities/user', '/app/model/tasks/k-95'),
   'a history': plant('/app/shell/.history', '/app/web/.rollout'),
   'a resized image': plant('/app/image', '/app/image/resized'),
   'locks with the names of folders': (coord) =>

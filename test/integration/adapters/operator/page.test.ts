@@ -111,7 +111,7 @@ describe('the dashboard', () => {
   it('lists queues with failed jobs or no workers before queues with overdue jobs', () => {
     const jobs = { waiting: 0, running: 0, failed: 0, workers: 1, oldestAt: undefined, paused: undefined }
     const work = {
-      ...{ queues: [], schedules: [], workers: [], services: [], configurations: [] },
+      ...{ queues: [], schedules: [], workers: [], entities: [], services: [], configurations: [] },
       jobs: [
         { ...jobs, name: 'fine', waiting: 3, oldestAt: 999_000 },
         { ...jobs, name: 'slow', waiting: 3, oldestAt: 1000 },

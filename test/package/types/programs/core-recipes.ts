@@ -37,6 +37,14 @@ export async function main(coord: Coord<unknown>, client: Client<Task>, session:
     await recipes.services(target).register('api', { address: 'here', port: 1 })
     const members: (Task | undefined)[] = (await recipes.group(target, '/g').join({ what })).members.map((m) => m.data)
     await recipes.workers(target, '/w').work((task, run) => run.report(task.what))
+    const rooms = await recipes.entities(target, '/e', {
+      address: 'http://127.0.0.1',
+      load: async (key, run) => ({ key, fence: recipes.sqlGuard(run).token }),
+      unload: (room) => room.fence.length,
+    })
+    const here = () => rooms.use('a', (room, leaving) => (leaving.aborted ? '' : room.key))
+    const key: string = await rooms.route('a', here, async ({ address }) => address)
+    console.log(key)
     const { set, where } = recipes.sqlGuard(held)
     await fetch('http://127.0.0.1', { headers: recipes.fenceHeaders(held) })
     console.log(tried, result, both.held, claimed, count, cached, tree, id, members, set, where)

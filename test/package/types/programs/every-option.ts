@@ -120,6 +120,7 @@ const worker = await orders
   .workers('/w', { policy: undefined, attempts: count })
   .work(async (value, run) => run.report(value.total), { capacity: count, name: text, signal })
 worker.on('failed', (error, task: string) => console.log(error, task))
+await coord.entities('/e', { address: 'a', load: String, unload: String, idleMs: count, timeoutMs: count, signal })
 await orders.names('/n').rebind('a', 'b', { from: text, signal })
 orders.names('/n').ids({ block: count })
 await coord.reconfigure({ add: undefined, remove: undefined, voters: count }, { signal })

@@ -1,8 +1,11 @@
 /** The calls that are interrupted. Most are one row with a family (families.ts), and the others return a `Plan`. */
+
 import type { WaitOptions } from '../../../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../../../lib/index.ts'
+import { CoordError, type Entities } from '../../../../lib/index.ts'
 import type { Firing, Held, JobRun, Schedule } from '../../../../lib/recipes/index.ts'
 import { codeOf } from '../../../support/outcomes.ts'
+import { entityOptions } from '../../../support/public-calls.ts'
 import { allowed } from './exceptions.ts'
 import {
   acquiring,
@@ -257,6 +260,16 @@ export const situations: Readonly<Record<string, Situation>> = {
     (a, options) => tasksOf(a).partition({ k: 1 }, options),
     async (b) => (await tasksOf(b).status()).tasks.length,
   ),
+  entities: ({ a, b }) => ({
+    takes: 'wait',
+    stores: true,
+    call: (options) => a.entities('/e', { ...entityOptions, ...options }),
+    end: (rooms) => (rooms as Entities<string> | undefined)?.close(),
+    check: async () => {
+      await using rooms = await b.entities('/e', { ...entityOptions, address: 'b' })
+      await rooms.route('k', nothing, () => Promise.reject(new CoordError('COORD_NOT_OWNER')))
+    },
+  }),
   cache: opening(
     (a, options) => a.cache('/c', options),
     (b) => put(b, '/c', 1),

@@ -1,0 +1,242 @@
+/**
+ * The entities in this process's memory, from `load` to `unload`.
+ *
+ * Invariant: a call starts only in the same tick as a check that its partition is held, and only while its entity is
+ * `loaded`. An entity leaves that state before it waits for its calls, so `unload` overlaps with none.
+ */
+import { textOfError } from '../../api/errors/error-text.ts'
+import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
+import type { RecipeContext } from '../../api/recipe-context.ts'
+import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
+import { DeadlineQueue } from '../../base/deadline-queue.ts'
+import type { Timer } from '../../ports/clock.ts'
+import { abortNow, liftListenerLimit, whenAborted } from '../../system/aborts.ts'
+import { inContext } from '../../system/ambient.ts'
+import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
+import { backOff } from '../common/waiting.ts'
+import { warnOnce } from '../common/warn-once.ts'
+import type { Held } from '../locks/held.ts'
+import { partitionOf } from './entities-tree.ts'
+
+export interface Lifecycle<E> {
+  readonly load: (key: string, run: Held) => E | PromiseLike<E>
+  readonly unload: (entity: E, key: string, run: Held) => unknown
+  readonly idleMs: number
+}
+
+/** A partition that this process owns. */
+export interface Share<E> {
+  readonly run: Held
+  readonly residents: Map<string, Resident<E>>
+}
+
+export class Resident<E> {
+  readonly key: string
+  readonly share: Share<E>
+  /** Each entity has its own signal, so that forgotten listeners are freed with it. */
+  readonly leaving: AbortController = new AbortController()
+  state: 'loading' | 'loaded' | 'unloading' = 'loading'
+  entity: E | undefined
+  /** Counts the calls in progress, and `load`. */
+  calls = 1
+  usedAt = 0
+  /** Whether the entity is in the queue of idle times. Calls leave its entry alone, which keeps them cheap. */
+  isScheduled = false
+  /** The calls that wait for a change of `state`. */
+  waiters: PromiseQueue | undefined
+  onQuiet: (() => void) | undefined
+  unloaded: Promise<void> | undefined
+
+  constructor(key: string, share: Share<E>) {
+    this.key = key
+    this.share = share
+    liftListenerLimit(this.leaving.signal)
+  }
+}
+
+/** Whether no other process can have loaded the entities of this run yet. */
+const maySave = (run: Held): boolean => run.held || run.isHandingOver
+
+export class Residents<E> {
+  readonly loaded: Map<string, E> = new Map()
+  readonly #context: RecipeContext
+  readonly #root: string
+  readonly #lifecycle: Lifecycle<E>
+  readonly #shares = new Map<string, Share<E>>()
+  /** The entities in `loaded`. One that outlasts its partition's hand-over can meet its successor there. */
+  readonly #latest = new Map<string, Resident<E>>()
+  readonly #idle = new DeadlineQueue()
+  #timer: Timer | undefined
+  /** Keeps `unload` out of the async context of the call that happened to start the timer. */
+  readonly #onTimer = inContext(() => void this.#unloadIdle())
+  readonly #dropped: DeduplicatedWarning
+
+  constructor(context: RecipeContext, root: string, lifecycle: Lifecycle<E>) {
+    this.#context = context
+    this.#root = root
+    this.#lifecycle = lifecycle
+    this.#dropped = new DeduplicatedWarning(
+      'COORD_WARN_UNHANDLED_FAILURE',
+      `an entity of ${root} has left this process although unload failed, so its last changes may be lost`,
+    )
+  }
+
+  get shareCount(): number {
+    return this.#shares.size
+  }
+
+  /** Returns the partition if this process holds it. */
+  shareOf(partition: string): Share<E> | undefined {
+    const share = this.#shares.get(partition)
+    return share?.run.held === true ? share : undefined
+  }
+
+  /** Admits calls until the run's signal aborts, and resolves when all of the partition's entities are unloaded. */
+  async serve(partition: string, run: Held): Promise<void> {
+    const { clock } = this.#context
+    const share: Share<E> = { run, residents: new Map() }
+    this.#shares.set(partition, share)
+    this.#dropped.reset()
+    await new Promise<void>((resolve) =>
+      whenAborted(run.signal, () => {
+        if (this.#shares.get(partition) === share) this.#shares.delete(partition)
+        if (this.#shares.size === 0) this.#setTimer(undefined)
+        // After a loss, running calls must learn of it before another process takes over.
+        if (!run.isHandingOver)
+          for (const { calls, leaving } of share.residents.values()) if (calls > 0) abortNow(leaving)
+        // The clock of a crashed member of a test ensemble has stopped, so that member makes no last save.
+        clock.defer(resolve)
+      }),
+    )
+    const unloading: Promise<void>[] = []
+    await inSlices(clock, share.residents.values(), (resident) => unloading.push(this.#unload(resident)))
+    await Promise.all(unloading)
+  }
+
+  /** Returns the entity of a held partition, and starts to load it if necessary. */
+  residentOf(share: Share<E>, key: string): Resident<E> {
+    let resident = share.residents.get(key)
+    if (resident === undefined) {
+      resident = new Resident(key, share)
+      share.residents.set(key, resident)
+      resident.waiters = new PromiseQueue()
+      void this.#load(resident)
+    }
+    return resident
+  }
+
+  /** Counts the end of a call. */
+  release(resident: Resident<E>): void {
+    if (--resident.calls > 0) return
+    if (resident.state !== 'loaded') return resident.onQuiet?.()
+    resident.usedAt = this.#context.clock.now()
+    if (!resident.isScheduled) this.#schedule(resident)
+  }
+
+  async #load(resident: Resident<E>): Promise<void> {
+    const { key, share } = resident
+    const { load } = this.#lifecycle
+    try {
+      // An error must be asynchronous, because the caller is not waiting yet.
+      resident.entity = await (async () => load(key, share.run))()
+      if (resident.state === 'loading') resident.state = 'loaded'
+      this.#remember(resident)
+    } catch (error) {
+      resident.state = 'unloading'
+      share.residents.delete(key)
+      // A load that has outlasted the ownership may have failed for that reason, so its calls go to the next owner.
+      if (share.run.held) resident.waiters?.rejectAll(error)
+    }
+    resident.waiters?.resolveAll()
+    resident.waiters = undefined
+    this.release(resident)
+  }
+
+  #remember(resident: Resident<E>): void {
+    const { key, share, entity } = resident
+    if (!share.run.held && this.#latest.has(key)) return
+    this.#latest.set(key, resident)
+    this.loaded.set(key, entity as E)
+  }
+
+  #schedule(resident: Resident<E>): void {
+    const { idleMs } = this.#lifecycle
+    if (idleMs === Number.POSITIVE_INFINITY || !resident.share.run.held) return
+    resident.isScheduled = true
+    this.#idle.schedule(resident.key, resident.usedAt + idleMs)
+    if (this.#timer === undefined) this.#setTimer(this.#idle.nextAt)
+  }
+
+  #setTimer(at: number | undefined): void {
+    const { clock } = this.#context
+    this.#timer?.cancel()
+    this.#timer = at === undefined ? undefined : clock.setTimer(Math.max(0, at - clock.now()), this.#onTimer)
+  }
+
+  async #unloadIdle(): Promise<void> {
+    const { clock } = this.#context
+    const now = clock.now()
+    for (let key = this.#idle.take(now); key !== undefined; key = this.#idle.take(now)) {
+      const resident = this.shareOf(partitionOf(key))?.residents.get(key)
+      if (resident !== undefined) resident.isScheduled = false
+      if (resident?.state === 'loaded' && resident.calls === 0) {
+        if (resident.usedAt + this.#lifecycle.idleMs > now) this.#schedule(resident)
+        else void this.#unload(resident)
+      }
+      await yieldIfNeeded(clock)
+    }
+    this.#setTimer(this.#shares.size > 0 ? this.#idle.nextAt : undefined)
+  }
+
+  /** Never rejects. */
+  #unload(resident: Resident<E>): Promise<void> {
+    // If the partition is leaving, the waiting calls must go to its next owner.
+    resident.waiters?.resolveAll()
+    resident.unloaded ??= this.#unloadOnce(resident)
+    return resident.unloaded
+  }
+
+  async #unloadOnce(resident: Resident<E>): Promise<void> {
+    const { key, share } = resident
+    resident.state = 'unloading'
+    abortNow(resident.leaving)
+    if (resident.calls > 0) {
+      await new Promise<void>((resolve) => {
+        resident.onQuiet = resolve
+      })
+      await yieldIfNeeded(this.#context.clock)
+    }
+    // The entity is gone if its load has failed.
+    if (!share.residents.has(key)) return
+    await this.#save(resident)
+    share.residents.delete(key)
+    if (this.#latest.get(key) === resident) {
+      this.#latest.delete(key)
+      this.loaded.delete(key)
+      this.#idle.cancel(key)
+    }
+    resident.waiters?.resolveAll()
+  }
+
+  /** Repeats a failed `unload` for as long as that is safe, because the entity may have unsaved changes. */
+  async #save({ key, entity, share: { run } }: Resident<E>): Promise<void> {
+    const { unload } = this.#lifecycle
+    for (let failures = 1; ; failures += 1) {
+      try {
+        await unload(entity as E, key, run)
+        return
+      } catch (error) {
+        const wasHeld = run.held
+        if (maySave(run)) {
+          const description = `unload failed for an entity of ${this.#root}; retrying`
+          warnOnce('COORD_WARN_RETRYING', this.#context, `unload ${this.#root}`, description, textOfError(error))
+          await backOff(this.#context, failures, wasHeld ? run.signal : undefined)
+          await yieldIfNeeded(this.#context.clock)
+        }
+        if (!maySave(run)) return this.#dropped.warn(error)
+        // A hand-over has little time, so its attempts start with a short backoff.
+        if (wasHeld && !run.held) failures = 0
+      }
+    }
+  }
+}
