@@ -1,7 +1,7 @@
 /** Whoever may read all keys of a revision or rollout may read that copy, and nobody else gains access. */
 
 import assert from 'node:assert/strict'
-import { keyList, keyListBytesMax, keysIn, listIn, withKeys } from '../../../lib/core/config/copied-keys.ts'
+import { keyList, keyListBytesMax, keysIn, listIn, withKeys } from '../../../lib/core/config/key-list.ts'
 import { aclLimits } from '../../../lib/core/tree/acl.ts'
 import { type Coord, digestId, joinEnsemble, OPEN_ACL, READ_ACL } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'

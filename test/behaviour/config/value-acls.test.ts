@@ -300,21 +300,25 @@ describe('a copy of a configuration value', () => {
     assert.equal((await (await sessionOf('guest')).cache('/c')).value, 19)
   })
 
+  it('rejects a rollout of keys that have no common reader', async () => {
+    await coord.addAuth('digest', 'ann:pw')
+    await coord.create('/c/a', 1, { acl: ownerOnly })
+    await coord.create('/c/b', 1, { acl: [entry('ann', 'cdrwa')] })
+    const rollingOut = (await coord.treeCache('/c')).rollOut({ a: 2, b: 2 }, everyone)
+    await assert.rejects(rollingOut, { code: 'COORD_INVALID_ACL', message: /roll them out separately/ })
+  })
+
   for (const shared of [[], [entry('ops', 'cdrwa')]])
-    it(`serves a publisher with one identity per key, beside ${shared.length} common readers`, async () => {
+    it(`hides a revision from the reader of only one key, beside ${shared.length} common readers`, async () => {
       await coord.addAuth('digest', 'ann:pw')
-      await coord.create('/c/a', 1, { acl: [...ownerOnly, ...shared, entry('bob', 'r')] })
+      await coord.create('/c/a', 1, { acl: [...ownerOnly, ...shared] })
       await coord.create('/c/b', 1, { acl: [entry('ann', 'cdrwa'), ...shared] })
-      const before = await aclAt('/c/b')
       const tree = await coord.treeCache('/c')
-      await tree.rollOut({ a: 2, b: undefined }, { percent: 0 })
-      await tree.widenRollOut(everyone)
-      assert.deepEqual(await readableBy('bob'), ['/c/a'])
-      await tree.completeRollOut()
+      await tree.publish({ a: 2, b: 2 })
+      assert.deepEqual(await readableBy('ann'), ['/c/b'])
       await tree.rollback(0)
-      assert.deepEqual([tree.get('a'), tree.get('b'), (await tree.revisions()).length], [1, 1, 2])
-      assert.deepEqual(await readableBy('bob'), ['/c/a'])
-      if (shared.length === 0) assert.deepEqual(await aclAt('/c/b'), before)
+      assert.deepEqual([tree.get('a'), tree.get('b')], [1, 1])
+      assert.deepEqual(await readableBy('ann'), ['/c/b'])
     })
 
   it('admits the smaller of two nested networks', async () => {
