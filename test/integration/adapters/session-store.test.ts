@@ -40,7 +40,7 @@ describe('the web session store', () => {
     await using ensemble = await createTestEnsemble({ size: 3, networkDelayMs: { min: 1, max: 20 } })
     const [a, b, c] = ensemble.coords
     for (let number = 0; number < 20; number += 1) {
-      await ensemble.until(call(sessionStore(a), 'set', 'id 1', sessionAt(0, { user: `ann ${number}` })))
+      await ensemble.until(call(sessionStore(a), 'set', 'id 1', sessionAt(Date.now(), { user: `ann ${number}` })))
       for (const coord of [b, c])
         assert.equal((await ensemble.until(get(sessionStore(coord), 'id 1')))?.user, `ann ${number}`)
     }
@@ -111,7 +111,7 @@ describe('the web session store', () => {
   test('reads a session only once in a request that renews it', async (ensemble) => {
     const [a] = ensemble.coords
     const store = sessionStore(a)
-    await ensemble.until(call(store, 'set', '1', sessionAt(0, { user: 'ann' })))
+    await ensemble.until(call(store, 'set', '1', sessionAt(Date.now(), { user: 'ann' })))
     await ensemble.advance(2000)
     const { mock: reads } = mock.method(Znodes.prototype, 'getData')
     try {
@@ -133,7 +133,7 @@ describe('the web session store', () => {
       await ensemble.until(call(store, method, '1', session))
       return (await ensemble.until(get(other, '1')))?.user
     }
-    const setUser = (user: string) => () => call(other, 'set', '1', sessionAt(0, { user }))
+    const setUser = (user: string) => () => call(other, 'set', '1', sessionAt(Date.now(), { user }))
     await ensemble.until(setUser('ann')())
     assert.equal(await during(setUser('bob'), 'touch'), 'bob')
     assert.equal(await during(setUser('eve'), 'set'), 'bob')
@@ -143,7 +143,7 @@ describe('the web session store', () => {
   it('does not recreate a destroyed session when an in-flight request in another process saves it', async () => {
     await using ensemble = await createTestEnsemble({ size: 3 })
     const [a, b] = [sessionStore(ensemble.coords[0]), sessionStore(ensemble.coords[1])] as const
-    await ensemble.until(call(a, 'set', '1', sessionAt(0, { user: 'ann' })))
+    await ensemble.until(call(a, 'set', '1', sessionAt(Date.now(), { user: 'ann' })))
     const ofReport = (await ensemble.until(get(b, '1'))) as object
     await ensemble.until(destroy(a, '1'))
     for (const delay of [0, 60_000]) {
@@ -213,13 +213,36 @@ describe('the web session store', () => {
     await using ensemble = await createTestEnsemble({ size: 3 })
     const follower = ensemble.coords.findIndex(({ member }) => member.role !== 'leader')
     const store = sessionStore(ensemble.coords[follower] ?? ensemble.coords[0])
-    await ensemble.until(call(store, 'set', '1', sessionAt(0, { user: 'ann' })))
+    await ensemble.until(call(store, 'set', '1', sessionAt(Date.now(), { user: 'ann' })))
     for (const [index, coord] of ensemble.coords.entries())
       if (index === follower) ensemble.jumpWallClock(coord, 24 * hour)
     assert.equal((await ensemble.until(get(store, '1')))?.user, 'ann')
     // Only wall clocks advance while a machine is off.
     for (const coord of ensemble.coords) ensemble.jumpWallClock(coord, 24 * hour)
     for (let request = 0; request < 2; request += 1) assert.equal(await ensemble.until(get(store, '1')), undefined)
+  })
+
+  for (const lifeMs of [hour / 60, 3 * hour])
+    test(`ends a session at a date ${lifeMs} ms ahead that differs from its maxAge, as Fastify allows`, async (ensemble, [
+      a,
+    ]) => {
+      const store = sessionStore(a)
+      const session = sessionAt(a.recipeContext().clock.wallNow() + lifeMs - hour)
+      await ensemble.until(call(store, 'set', '1', sessionAt(Date.now())))
+      await ensemble.until(call(store, 'set', '1', session))
+      await ensemble.advance(0.9 * lifeMs)
+      assert.equal((await ensemble.until(get(store, '1')))?.cookie.expires, session.cookie.expires)
+      await ensemble.advance(0.2 * lifeMs)
+      assert.equal(await ensemble.until(get(store, '1')), undefined)
+    })
+
+  test('keeps a session for idleMs if its cookie has a maxAge, but expires is null', async (ensemble, [a]) => {
+    const store = sessionStore(a, { idleMs: 60_000 })
+    await ensemble.until(call(store, 'set', '1', { cookie: { originalMaxAge: 1000, expires: null } }))
+    await ensemble.advance(50_000)
+    assert.equal((await ensemble.until(get(store, '1')))?.cookie.expires, null)
+    await ensemble.advance(20_000)
+    assert.equal(await ensemble.until(get(store, '1')), undefined)
   })
 
   it('lists, counts and destroys all sessions, or those of one user', async () => {
@@ -232,7 +255,7 @@ describe('the web session store', () => {
     }
     assert.deepEqual(await users(), [])
     const saves = Array.from({ length: 250 }, (_, index) =>
-      call(a, 'set', `${index}`, sessionAt(0, { user: index % 50 === 0 ? 'ann' : 'bob' })),
+      call(a, 'set', `${index}`, sessionAt(Date.now(), { user: index % 50 === 0 ? 'ann' : 'bob' })),
     )
     await ensemble.until(Promise.all(saves))
     await ensemble.until(destroy(a, '1'))
@@ -241,7 +264,7 @@ describe('the web session store', () => {
     assert.deepEqual(await users(), ['ann', 'ann', 'ann', 'ann', 'ann'])
     await ensemble.until(ask((callback) => b.clear(callback)))
     assert.deepEqual(await users(), [])
-    await ensemble.until(call(a, 'set', '0', sessionAt(0, { user: 'ann' })))
+    await ensemble.until(call(a, 'set', '0', sessionAt(Date.now(), { user: 'ann' })))
     assert.deepEqual(await users(), [])
   })
 
