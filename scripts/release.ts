@@ -8,6 +8,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import manifest from '../package.json' with { type: 'json' }
+import { findMissingPatches, type Release, sbomFile } from './bundled-packages.ts'
 import { releaseNotes } from './release-notes.ts'
 
 const { name, version, repository } = manifest
@@ -41,6 +42,11 @@ const notes = releaseNotes(readFileSync('CHANGELOG.md', 'utf8'), version, reposi
 rmSync(outdir, { recursive: true, force: true })
 mkdirSync(outdir)
 npm(['pack', '--pack-destination', outdir, '--loglevel=warn'])
+const { components } = JSON.parse(readFileSync(`dist/${sbomFile}`, 'utf8')) as { readonly components: Release[] }
+const outdated = findMissingPatches(components, (bundled) =>
+  [JSON.parse(execFileSync('npm', ['view', bundled, 'versions', '--json'], { encoding: 'utf8' })) as string[]].flat(),
+)
+if (outdated.length > 0) fail(`bundled packages lack a patch release, so run npm update for: ${outdated.join(', ')}`)
 npm(['run', 'test:package', '--', ...tarballTests], { PACKED: tarball })
 // npm requires an explicit dist-tag for a pre-release.
 npm(['publish', tarball, '--dry-run', '--tag', version.includes('-') ? 'next' : 'latest', '--loglevel=error'])

@@ -33,7 +33,7 @@ const inBrowsers: Plugin = {
   },
 }
 
-/** The attribution that the licenses of the bundled libraries require. */
+/** Credits the bundled libraries. The package's THIRD-PARTY-NOTICES.txt has their license texts. */
 const notice = '/* Contains croner (MIT, (c) 2015-2026 Hexagon) and cbor-x (MIT, (c) 2020 Kris Zyp). */'
 
 /**

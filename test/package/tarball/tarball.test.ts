@@ -51,7 +51,7 @@ function checkDeclarations(): void {
 function checkFiles(): void {
   const files = packedFiles()
   const fits =
-    /^(dist\/(lib|adapters|browser)\/.+\.(c?js|d\.c?ts)|docs\/(README\.md|((guides|operations|reference)\/)?[a-z-]+\.(md|svg|webp))|examples\/.+|[^/]+\.(json|md)|LICENSE)$/
+    /^(dist\/((browser\/)?THIRD-PARTY-NOTICES\.txt|sbom\.cdx\.json)|dist\/(lib|adapters|browser)\/.+\.(c?js|d\.c?ts)|docs\/(README\.md|((guides|operations|reference)\/)?[a-z-]+\.(md|svg|webp))|examples\/.+|[^/]+\.(json|md)|LICENSE)$/
   const foreign = files.filter((file) => !fits.test(file) || (file.includes('.test.') && !file.startsWith('examples/')))
   assert.deepEqual(foreign, [], 'files that have no place in the package')
 
