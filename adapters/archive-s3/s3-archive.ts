@@ -1,5 +1,8 @@
 /** Implements the `Archive` port with objects in an S3-compatible bucket. Credentials are the client's job. */
+
 import { messageOf } from '../../lib/base/errors.ts'
+import { requireExact } from '../../lib/base/exact-text.ts'
+import { shown } from '../../lib/base/foreign-text.ts'
 import { runPage } from '../../lib/base/paged-call.ts'
 import type { Archive } from '../../lib/ports/index.ts'
 import { throwReason, untilAborted } from '../../lib/system/bounded-waits.ts'
@@ -56,6 +59,8 @@ export function s3Archive(s3: S3Api, location: S3Location): Archive {
   if (typeof Bucket !== 'string' || Bucket === '' || segments.length === 0)
     throw new TypeError("s3Archive needs a bucket and a prefix, such as { bucket: 'shop', prefix: 'coord/orders' }")
   const Prefix = `${segments.join('/')}/`
+  requireExact('the bucket of s3Archive', Bucket)
+  requireExact('the prefix of s3Archive', prefix as string, shown(`s3://${Bucket}/${Prefix}`))
   const locate = (name: string): { Bucket: string; Key: string } => ({ Bucket, Key: Prefix + name })
   return {
     description: `s3://${Bucket}/${Prefix}`,

@@ -24,15 +24,23 @@ const untrustedCodes: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ])
 
-/** @param caOption - The option with which the user passes a CA. */
-export function explain(address: string, error: unknown, caOption: string = 'tls.ca'): string {
+interface Attempt {
+  /** The option with which the user passes a CA. */
+  readonly caOption?: string
+  /** Whether the request had an `Origin` header. */
+  readonly hasOrigin?: boolean | undefined
+}
+
+const originExplanation = "the client's Origin header is not allowed by the origins option of serveClients"
+
+export function explain(address: string, error: unknown, { caOption = 'tls.ca', hasOrigin }: Attempt = {}): string {
   // A browser-style WebSocket, such as jsdom's, provides no error object.
   if (error === undefined)
     return `cannot connect to ${address}: the server is unreachable, or this page's origin is not allowed by the origins option of serveClients`
   const { message, code = '' } = error as NodeJS.ErrnoException
   const status = /^Unexpected server response: (\d+)/.exec(message)?.[1]
   if (status !== undefined) {
-    const why = statusExplanations[status]
+    const why = status === '403' && hasOrigin === true ? originExplanation : statusExplanations[status]
     const proxy = status === '403' ? proxyHint : status === '400' && address.startsWith('wss:') ? certificateHint : ''
     return `${address} refuses the connection (HTTP status ${status})${why === undefined ? '' : `: ${why}`}${proxy}`
   }

@@ -8,6 +8,7 @@ import { messageOf } from '../../lib/base/errors.ts'
 import type { Clock } from '../../lib/ports/clock.ts'
 import { emitWarning } from '../../lib/system/warnings.ts'
 import { requireReadableTls } from '../http-shared/pem.ts'
+import { anchorOptionsOf } from '../http-shared/trust-anchors.ts'
 import type { ClientTlsOptions, ConnectOptions } from './connect.ts'
 import { OptionFunction } from './option-function.ts'
 
@@ -35,7 +36,11 @@ export class UpgradeOptions {
 
   /** The options for the `WebSocket` class of ws. */
   get current(): object {
-    return { ...this.#tls, headers: this.#headers }
+    return { ...this.#tls, ...anchorOptionsOf(this.#tls), headers: this.#headers }
+  }
+
+  get hasOrigin(): boolean {
+    return Object.keys(this.#headers ?? {}).some((name) => name.toLowerCase() === 'origin')
   }
 
   /** Calls the options that are functions, before an attempt to connect. */

@@ -6,8 +6,10 @@
  * Results are not cached: every `find` sends a new query. A query cannot be cancelled, so aborting only stops waiting
  * for it.
  */
+
 import dns from 'node:dns'
 import { isIP } from 'node:net'
+import { requireExact } from '../../lib/base/exact-text.ts'
 import { shown } from '../../lib/base/foreign-text.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
 import { throwReason, untilAborted } from '../../lib/system/bounded-waits.ts'
@@ -54,6 +56,7 @@ const systemResolver: DnsResolver = { lookup: resolveHost, resolveSrv: (name) =>
 export function dnsDiscovery(options: DnsDiscoveryOptions): Discovery {
   const { name, port, scheme = 'ws', path = '', resolver = systemResolver } = options
   if (typeof name !== 'string' || name === '') throw new TypeError('dns must be a non-empty DNS name')
+  requireExact('dns', name)
   if (port !== undefined && (!Number.isInteger(port) || port < 1 || port > 65_535))
     throw new TypeError(`port must be a whole number from 1 to 65535, not ${shown(port)}`)
   if (scheme !== 'ws' && scheme !== 'wss') throw new TypeError(`scheme must be 'ws' or 'wss', not ${String(scheme)}`)

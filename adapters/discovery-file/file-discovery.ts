@@ -7,6 +7,7 @@
  * of the members.
  */
 
+import { requireExact } from '../../lib/base/exact-text.ts'
 import { textOfFile } from '../../lib/base/text-file.ts'
 import type { Discovery } from '../../lib/ports/index.ts'
 import { readFile } from '../../lib/system/disk.ts'
@@ -18,6 +19,7 @@ import { readFile } from '../../lib/system/disk.ts'
 export function fileDiscovery(path: string): Discovery {
   if (typeof path !== 'string' || path === '')
     throw new TypeError('file must be the path of a file that lists peer addresses')
+  requireExact('the file of peers', path)
   return {
     description: `file ${path}`,
     find: async (signal) => {

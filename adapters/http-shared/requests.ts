@@ -79,7 +79,7 @@ export function isOwnPage(request: Sent): boolean {
   if (!URL.canParse(origin)) return false
   const page = new URL(origin)
   const isSecure = request.socket.encrypted === true || request.headers['x-forwarded-proto'] === 'https'
-  const scheme = page.protocol === 'https:' || !isSecure
+  const scheme = page.protocol === 'https:' || (page.protocol === 'http:' && !isSecure)
   return scheme && page.host === withoutDefaultPort(host, page.protocol) && !isRebound(request)
 }
 

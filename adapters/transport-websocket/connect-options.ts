@@ -1,8 +1,10 @@
 /** TCP and TLS options for connections to a member's address. */
+
 import { isIP } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import { checkServerIdentity } from '../../lib/system/server-identity.ts'
 import { commonDialOptions } from '../http-shared/dial-options.ts'
+import { anchorOptionsOf } from '../http-shared/trust-anchors.ts'
 import type { TlsOptions } from './limits.ts'
 
 /** Returns the host of an address, without the brackets around an IPv6 address. */
@@ -13,7 +15,7 @@ export const hostOf = (address: string): string => new URL(address).hostname.rep
  * `serverName` is also accepted.
  */
 export function connectOptions(address: string, tls: TlsOptions | undefined, serverName: string | undefined): object {
-  return { ...tls, ...commonDialOptions, ...identityOptions(address, serverName) }
+  return { ...tls, ...anchorOptionsOf(tls), ...commonDialOptions, ...identityOptions(address, serverName) }
 }
 
 /**

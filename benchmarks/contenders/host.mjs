@@ -58,7 +58,11 @@ serveCommands({
 
   async join({ directory, options }) {
     const { joinEnsemble } = await import('../../dist/lib/index.js')
-    coord = await joinEnsemble({ onWaiting: () => {}, storage: directory ?? (options?.listen && 'memory'), ...options })
+    coord = await joinEnsemble({
+      onWaiting: () => {},
+      ...(options?.share === undefined && { storage: directory ?? 'memory' }),
+      ...options,
+    })
   },
 
   async lead() {

@@ -16,8 +16,8 @@ export interface Mail {
   readonly text: string
 }
 
-// In production, use a persistent directory such as /var/lib/shop.
-const folder = process.env['SHOP_DIR'] ?? join(tmpdir(), 'embedded-coord-shop')
+// In production, pass a persistent directory such as /var/lib/shop as the argument.
+const folder = process.argv[2] ?? join(tmpdir(), 'embedded-coord-shop')
 mkdirSync(folder, { recursive: true })
 /** A stand-in for the mail server and the printer: appends a line to a file. */
 const write = (file: string, line: string): void => appendFileSync(join(folder, file), `${line}\n`)

@@ -2,7 +2,7 @@ import { homedir } from 'node:os'
 import { joinEnsemble } from 'embedded-coord'
 
 // Processes on one machine that use the same directory share a member.
-const coord = await joinEnsemble({ share: process.env.COORD_DIR ?? `${homedir()}/.mailer-coord` })
+const coord = await joinEnsemble({ share: `${homedir()}/.mailer-coord` })
 console.log(`${process.pid} has joined`)
 
 coord.singleton('mailer', (term) => {

@@ -45,7 +45,7 @@ async function start(): Promise<number> {
   show(`$ node ${program} &`)
   const child = spawn(process.execPath, [program], {
     cwd: import.meta.dirname,
-    env: { ...process.env, COORD_DIR: directory },
+    env: { ...process.env, HOME: directory, USERPROFILE: directory },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   processes.push(child)

@@ -25,14 +25,14 @@ interface Delivery {
 type Fields = Readonly<Record<string, unknown>>
 
 const { PORT = '8080', COORD_PORT = '7400', COORD_PEERS, TIMEOUT_MS = '10000' } = process.env
-// In production, use a persistent directory such as /var/lib/webhooks.
-const { DATA_DIR = join(tmpdir(), 'embedded-coord-webhooks', COORD_PORT) } = process.env
+// In production, pass a persistent directory such as /var/lib/webhooks as the argument.
+const storage = process.argv[2] ?? join(tmpdir(), 'embedded-coord-webhooks', COORD_PORT)
 
 const coord = await joinEnsemble({
   name: `webhooks-${COORD_PORT}`,
   listen: { port: Number(COORD_PORT) },
   peers: COORD_PEERS?.split(','),
-  storage: DATA_DIR,
+  storage,
   valueEncoding: 'json',
 })
 const endpoints = coord.keyValue<Endpoint>('endpoints')

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { joinEnsemble } from 'embedded-coord'
 
-// In production, use a persistent directory such as /var/lib/visits/coord.
-const share = process.env['COORD_DIR'] ?? join(tmpdir(), 'embedded-coord-workers')
+// In production, pass a persistent directory such as /var/lib/visits/coord as the argument.
+const share = process.argv[2] ?? join(tmpdir(), 'embedded-coord-workers')
 const coord = await joinEnsemble({ share })
 const visits = coord.counter('/visits')
 

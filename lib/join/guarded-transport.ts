@@ -1,7 +1,9 @@
 /** The rules of authentication that a member applies to every transport, including a custom one. */
+
 import type { JoinOptions } from '../api/options/join-options.ts'
 import { adapterMessageOf, withoutCredentials } from '../base/errors.ts'
 import type { Connection, Transport } from '../ports/transport.ts'
+import { admitsWithoutSecret } from './credentials.ts'
 
 /**
  * Normalizes an address, and rejects one with credentials. A member shows its address to unauthenticated peers and to
@@ -30,7 +32,7 @@ const uncertified = 'the connection has no certificate, and tls does not apply t
  * the secret, so its connections without a certificate are closed here.
  */
 export function guardedTransport(view: Transport, { transport, secret }: JoinOptions): Transport {
-  const ownAccountOnly = secret === undefined
+  const ownAccountOnly = admitsWithoutSecret(secret)
   const needsCertificate = ownAccountOnly && transport !== undefined && view.exposed
   const isAdmitted = (connection: Connection): boolean => {
     if (!needsCertificate || connection.certificate) return true
@@ -44,7 +46,7 @@ export function guardedTransport(view: Transport, { transport, secret }: JoinOpt
       view.listen(
         (connection) =>
           isAdmitted(connection) ? accept(connection) : onRejected?.(connection.remoteAddress, uncertified),
-        { ...limits, ownAccountOnly },
+        { ...limits, ownAccountOnly, ...(ownAccountOnly && secret !== undefined && { isAddingSecret: true }) },
         onRejected,
       ),
     dial: (address, limits, signal) => {

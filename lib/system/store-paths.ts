@@ -1,10 +1,13 @@
 /** Checks of a store's path. A process that resolves it differently would start a second, empty ensemble. */
 import { isAbsolute, resolve } from 'node:path'
+import { requireExact } from '../base/exact-text.ts'
+import { shown } from '../base/foreign-text.ts'
 
 export const tildeAdvice = "a leading ~ is not expanded, so use os.homedir() for the user's home directory"
 
 /** Only a shell expands `~`. Expanding it here would hide the data that is already in a folder of that name. */
-export function rejectTilde(directory: string): void {
+export function requireExactDirectory(option: string, directory: string): void {
+  requireExact(option, directory, shown(resolve(directory)))
   if (directory.startsWith('~'))
     throw new TypeError(
       `${directory} is no home directory: ${tildeAdvice}. Any existing data is in ${resolve(directory)}`,
@@ -12,7 +15,7 @@ export function rejectTilde(directory: string): void {
 }
 
 export function requireAbsolute(option: string, directory: string): void {
-  rejectTilde(directory)
+  requireExactDirectory(option, directory)
   if (!isAbsolute(directory))
     throw new TypeError(
       `${option} must be an absolute path, so that it does not depend on the working directory. In this process, '${directory}' means ${resolve(directory)}`,

@@ -8,7 +8,7 @@
  */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pages, root, textOf } from '../repo/docs/pages.ts'
 import { EmptyFolder } from '../repo/docs/pasted.ts'
@@ -95,9 +95,10 @@ describe('the documentation', () => {
     it(`has an example ${name} that runs and prints the documented output`, async () => {
       const ready = programs.get(name) as TogetherProgram
       const file = language === 'ts' ? bundle.programOf(sourceOf(name)) : empty.paste(name, ready.code)
-      const COORD_DIR = join(dirname(file), `${name}-coord`)
+      const home = join(dirname(file), `${name}-home`)
+      mkdirSync(home, { recursive: true })
       const run = (args: readonly string[], env: Record<string, string>): ChildProcess =>
-        start([file, ...args], dirname(file), { ...homeAt(dirname(file)), ...env, COORD_DIR })
+        start([file, ...args], dirname(file), { ...homeAt(home), ...env })
       if (processes > 1) return await runTogether(ready, run)
       const { code, output } = await ended(run([], {}))
       assert.equal(code, 0, output)

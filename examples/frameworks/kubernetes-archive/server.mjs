@@ -8,10 +8,10 @@ import { health } from 'embedded-coord/adapters/metrics'
 import pg from 'pg'
 
 const { DATABASE_URL: connectionString, COORD_SECRET: secrets, POD_IP: host, PORT: port = '8080' } = process.env
+// Without it, pg would connect to its default database.
+if (!connectionString) throw new Error('DATABASE_URL is not set')
 
 const pool = new pg.Pool({ connectionString, max: 2, connectionTimeoutMillis: 10_000, query_timeout: 15_000 })
-// Without this listener, a database restart would crash all replicas at once.
-pool.on('error', (error) => console.warn(`an idle PostgreSQL connection failed: ${error.message}`))
 
 const coord = await joinEnsemble({
   listen: { port: 7400, host },

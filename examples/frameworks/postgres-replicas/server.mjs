@@ -9,14 +9,14 @@ import { health } from 'embedded-coord/adapters/metrics'
 import pg from 'pg'
 
 const { DATABASE_URL: connectionString, COORD_SECRET: secrets, HOST: httpHost, PORT: port = '8080' } = process.env
+// Without it, pg would connect to its default database.
+if (!connectionString) throw new Error('DATABASE_URL is not set')
 
 // With 0.0.0.0, the replica advertises its first routable address. Set PRIVATE_IP if the container has several networks.
 const host = process.env.PRIVATE_IP || '0.0.0.0'
 
 // The lease gets a dedicated pool, so that its renewals never wait behind the application's queries.
 const pool = new pg.Pool({ connectionString, max: 2, connectionTimeoutMillis: 3000, query_timeout: 3000 })
-// Without this listener, a database restart would crash all replicas at once.
-pool.on('error', (error) => console.warn(`an idle PostgreSQL connection failed: ${error.message}`))
 
 // The HTTP port opens only after the replica has joined, so a rollout waits even if the platform checks only /live.
 // The very first start takes 30 s: give the health check a grace period of at least 60 s.

@@ -6,7 +6,7 @@ export function join(role) {
   return joinEnsemble({
     name: `member-${port}`,
     listen: { port },
-    peers: process.env.PEERS.split(','),
+    peers: process.env.PEERS?.split(','),
     storage: `${import.meta.dirname}/data-${port}`,
     role,
   })

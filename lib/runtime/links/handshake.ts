@@ -53,10 +53,10 @@ export class Secret {
 export class Secrets {
   readonly #all: readonly Secret[]
 
-  constructor(values: string | readonly string[] | undefined) {
+  constructor(values: string | readonly (string | null)[] | undefined) {
     const given = typeof values === 'string' ? [values] : (values ?? [''])
     // A secret may be the contents of a file, which often end with a newline.
-    this.#all = given.map((value) => new Secret(secretIn(value) || value))
+    this.#all = given.map((value) => new Secret(value === null ? '' : secretIn(value) || value))
   }
 
   /**

@@ -155,7 +155,7 @@ export class VirtualFleet implements AsyncDisposable {
       network: { delayMs: delayMs ?? { min: 0, max: 0 } },
       syncMs: 0,
       clockDrift,
-      join: reachedBy === 'members' ? { ...join, secret: 'of this fleet' } : join,
+      join: reachedBy === 'members' ? { ...join, secret: 'a secret that is only for this test' } : join,
       sharesHost,
       exposed: reachedBy === 'members',
       inner: { ...(inner && { limits: inner }), restoration },

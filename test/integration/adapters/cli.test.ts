@@ -20,7 +20,7 @@ import { memberTls } from './certificates.ts'
 import type { Said } from './run-cli.ts'
 import { runCli } from './run-cli.ts'
 
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 
 describe('embedded-coord CLI', () => {
   let coord: Coord<string>

@@ -47,11 +47,11 @@ describe('the account of a peer', () => {
       assert.deepEqual(await Promise.all([...pair.accepted, ...pair.dialers].map(peerAccountOf)), ['own', 'own'])
     })
 
-  it('is unknown once the peer has closed its socket, which the kernel then lists as that of root', async () => {
+  it('is gone once the peer has closed its socket, which the kernel then lists as that of root', async () => {
     using pair = await connections('127.0.0.1', '127.0.0.1', 1)
     const [accepted, dialer] = [pair.accepted[0] as Socket, pair.dialers[0] as Socket]
     await once(dialer.destroy(), 'close')
-    assert.equal(await peerAccountOf(accepted), 'unknown')
+    assert.equal(await peerAccountOf(accepted), 'gone')
   })
 
   it('takes one scan for 300 connections that arrive together', async () => {
@@ -101,7 +101,7 @@ describe('a listener without credentials', () => {
       await (await connect(address)).close()
       await assert.rejects(connect(`ws://127.0.0.1:${await viaOtherAccount(portIn(address))}`), {
         code: 'COORD_AUTH_FAILED',
-        message: /does not run under the member's account/,
+        message: /the client runs under another account/,
       })
       const open = await serveClients(coord, { port: 0, authenticate: () => ({}) })
       await (await connect(`ws://127.0.0.1:${await viaOtherAccount(portIn(open.address))}`)).close()
@@ -118,7 +118,7 @@ describe('a listener without credentials', () => {
         fs.copyFileSync(`/dev/shm/${name}`, copy)
         await assert.rejects(
           connect(`ws://127.0.0.1:${relayed}`).finally(() => fs.rmSync(copy)),
-          /does not run under the member's account/,
+          /the client runs under another account/,
         )
       } finally {
         server.close()
@@ -180,8 +180,8 @@ describe('a listener without credentials', () => {
         await using founder = await joinEnsemble({ storage: 'memory', listen: { port: 0 } })
         const peers = [`ws://127.0.0.1:${await viaOtherAccount(portIn(founder.member.address))}`]
         const joining = joinEnsemble({ ...network(), storage: 'memory', peers, joinTimeoutMs: 2000 })
-        await assert.rejects(joining, /admits only its own account: .*restart them together/)
-        assert.match(warnings.messages.join(), /runs under another account: .*restart them together/)
+        await assert.rejects(joining, /admits only its own account: .*give all members a secret/)
+        assert.match(warnings.messages.join(), /runs under another account: .*give all members a secret/)
       })
 
     it('a member does not join the listener of that account', async () => {

@@ -32,7 +32,11 @@ export class Orders extends Children {
     this.#program = program
     this.#ports = ports
     this.#output = output
-    this.#environment = { ...process.env, PEERS: ports.slice(0, 3).map(addressAt).join(), COORD_SECRET: 'of the test' }
+    this.#environment = {
+      ...process.env,
+      PEERS: ports.slice(0, 3).map(addressAt).join(),
+      COORD_SECRET: 'a secret that is only for this test',
+    }
   }
 
   /** Resolves with the first message of the process. */

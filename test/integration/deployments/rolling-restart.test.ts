@@ -93,7 +93,12 @@ describe('a rolling restart of three web applications under load', () => {
         assert.ok(load.written.length > 100, `${load.written.length} requests`)
 
         const peers = ports.map((port) => `ws://127.0.0.1:${port}`)
-        const options = { listen: { port: 0 }, peers, role: 'observer', secret: 'for this test only' } as const
+        const options = {
+          listen: { port: 0 },
+          peers,
+          role: 'observer',
+          secret: 'a secret that is only for this test',
+        } as const
         await using observer = await joinEnsemble(options)
         const { children } = await observer.getChildren('/orders', { consistency: 'linearizable' })
         assert.deepEqual(children.map((name) => `/orders/${name}`).sort(), load.written.sort())

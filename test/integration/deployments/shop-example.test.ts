@@ -19,8 +19,11 @@ describe('examples/shop', () => {
   it('keeps accepting orders and sends an email for every order when each of its processes is killed in turn', async () => {
     using folder = new TempFolder()
     const [port] = (await freePorts(1)) as [number]
-    const env = { ...process.env, SHOP_DIR: folder.path, SHOP_REPORT: '* * * * * *', PORT: `${port}` }
-    const first = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts'], { env, detached: true })
+    const env = { ...process.env, SHOP_REPORT: '* * * * * *', PORT: `${port}` }
+    const first = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts', folder.path], {
+      env,
+      detached: true,
+    })
     const output = outputOf(first)
 
     const began = Date.now()
@@ -89,8 +92,11 @@ describe('examples/shop', () => {
   it('finishes an open order on SIGTERM, and exits although a browser stays connected', async () => {
     using folder = new TempFolder()
     const [port] = (await freePorts(1)) as [number]
-    const env = { ...process.env, SHOP_DIR: folder.path, PORT: `${port}` }
-    const shop = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts'], { env, detached: true })
+    const env = { ...process.env, PORT: `${port}` }
+    const shop = spawn(process.execPath, ['--import', 'tsx', 'examples/shop/shop.ts', folder.path], {
+      env,
+      detached: true,
+    })
     const output = outputOf(shop)
     const exited = once(shop, 'exit')
     try {

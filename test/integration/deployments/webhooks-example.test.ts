@@ -58,9 +58,11 @@ class Scene implements AsyncDisposable {
 
   async startProcess(index: number): Promise<void> {
     const [port, member] = this.#ports[index] ?? []
-    const own = { PORT: `${port}`, COORD_PORT: `${member}`, DATA_DIR: this.#folder.at(`${index}`) }
+    const own = { PORT: `${port}`, COORD_PORT: `${member}` }
     const env = { ...process.env, ...this.#env, ...own }
-    const child = this.#children.add(spawn(process.execPath, ['--import', 'tsx', program], { env }))
+    const child = this.#children.add(
+      spawn(process.execPath, ['--import', 'tsx', program, this.#folder.at(`${index}`)], { env }),
+    )
     const output = outputOf(child)
     this.processes[index] = child
     this.#outputs.push(output)

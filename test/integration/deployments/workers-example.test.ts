@@ -14,8 +14,10 @@ describe('examples/workers', () => {
   it('counts visits across all workers, and exactly one worker writes the report', async () => {
     using folder = new TempFolder()
     const [PORT] = await freePorts(1)
-    const env = { ...process.env, COORD_DIR: folder.at('coord'), PORT: `${PORT}` }
-    const server = spawn(process.execPath, ['--import', 'tsx', 'examples/workers/server.ts'], { env })
+    const env = { ...process.env, PORT: `${PORT}` }
+    const server = spawn(process.execPath, ['--import', 'tsx', 'examples/workers/server.ts', folder.at('coord')], {
+      env,
+    })
     const output = outputOf(server)
     const said = (text: string): number => output().split(text).length - 1
     try {

@@ -21,7 +21,12 @@ if (cluster.isPrimary) {
   try {
     // The default `takenWaitMs` waits for a supervisor's previous process to exit, but there is no such process here.
     const transport = webSocketTransport({ listen, advertise: address, takenWaitMs: 1000 })
-    const coord = await joinEnsemble({ transport, storage: 'memory', peers: [address], secret: 'for this test only' })
+    const coord = await joinEnsemble({
+      transport,
+      storage: 'memory',
+      peers: [address],
+      secret: 'a secret that is only for this test',
+    })
     coord.singleton('mailer', () => process.send?.('runs'))
   } catch (error) {
     process.send?.(error instanceof CoordError ? `${error.code}: ${error.message}` : String(error))

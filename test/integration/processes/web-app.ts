@@ -26,7 +26,7 @@ const coord = await joinEnsemble({
   listen: { server },
   storage: 'memory',
   peers: ports.split(',').map((each) => `ws://127.0.0.1:${each}`),
-  secret: 'for this test only',
+  secret: 'a secret that is only for this test',
   waitFor: 'start',
 })
 process.once('SIGTERM', () => void stop())

@@ -49,12 +49,12 @@ const wrong: readonly (readonly [what: string, options: unknown, text: RegExp, k
   ['a host that is not a string', { listen: { port: 0, host: 127 } }, /listen\.host/],
   [
     'an invalid server object',
-    { listen: { server: {} }, secret: 's' },
+    { listen: { server: {} }, secret: 's'.repeat(32) },
     /listen\.server must be a node:http or node:https server/,
   ],
   [
     'a path without a slash',
-    { listen: { server: createServer(), path: 'coord' }, secret: 's', storage: 'memory' },
+    { listen: { server: createServer(), path: 'coord' }, secret: 's'.repeat(32), storage: 'memory' },
     /slash/,
   ],
   ['an invalid advertise address', { listen: { port: 0 }, advertise: 'localhost:1' }, /invalid address/],
@@ -129,7 +129,7 @@ const wrong: readonly (readonly [what: string, options: unknown, text: RegExp, k
   ],
   [
     'verifyNames on a shared server',
-    { name: 'a', listen: { server: createServer() }, secret: 's', tls: memberTls, verifyNames: true },
+    { name: 'a', listen: { server: createServer() }, secret: 's'.repeat(32), tls: memberTls, verifyNames: true },
     /verifyNames requires the tls option and a dedicated port/,
   ],
   ['verifyNames that is not a boolean', { verifyNames: 'yes' }, /verifyNames must be true or false/],
@@ -141,8 +141,8 @@ describe('joinEnsemble option validation', () => {
     it(`rejects ${what}`, () => refusesMisuse(text, join(options), kind))
   }
 
-  it('accepts options that are explicitly undefined', async () => {
-    const options = { name: undefined, secret: undefined, listen: undefined, namespace: undefined, timing: undefined }
+  it('accepts an explicit undefined for options that select no data', async () => {
+    const options = { name: undefined, secret: undefined, listen: undefined, restoreFrom: undefined, timing: undefined }
     await using coord = await joinEnsemble(options)
     await coord.create('/a')
   })

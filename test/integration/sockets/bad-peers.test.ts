@@ -132,7 +132,7 @@ describe("joining on the application's server", () => {
     const server = createHttpServer((_request, response) => response.end('of the application'))
     const [port] = (await freePorts(1)) as [number]
     const path = '/coord'
-    const options = { listen: { server, path }, secret: 's', peers: [`ws://127.0.0.1:${port}${path}`] }
+    const options = { listen: { server, path }, secret: 's'.repeat(32), peers: [`ws://127.0.0.1:${port}${path}`] }
     const joining = world.join(options)
     setTimeout(() => server.listen(port, '127.0.0.1'), 50)
     try {
@@ -151,7 +151,7 @@ describe("joining on the application's server", () => {
   test('times out with an error that names the cause if the server never listens', async (world) => {
     const server = createHttpServer()
     const [port] = (await freePorts(1)) as [number]
-    const options = { listen: { server }, secret: 's', peers: [addressAt(port)], joinTimeoutMs: 200 }
+    const options = { listen: { server }, secret: 's'.repeat(32), peers: [addressAt(port)], joinTimeoutMs: 200 }
     await rejectsWith('COORD_TIMEOUT', world.join(options), /your server is not listening yet/)
   })
 })

@@ -19,7 +19,7 @@ import { capturedWarnings } from '../../support/system-faults.ts'
 import { type Wrapping, wrappedTransport } from '../adapters/custom-adapters.ts'
 import { refusesMisuse, test, until, type World } from './fixture.ts'
 
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 const newPlace = (): Endpoint => ({ name: `test ${randomUUID()}`, isOpen: () => true })
 
 const hasHolderFile = ({ member }: Coord): boolean =>

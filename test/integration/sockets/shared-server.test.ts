@@ -8,7 +8,7 @@ import { webSocketTransport } from 'embedded-coord/adapters/transport-websocket'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn } from '../../support/loopback.ts'
 
-const secret = 'for this test only'
+const secret = 'a secret that is only for this test'
 const limits = { frameBytesMax: 1024, dialTimeoutMs: 30_000 }
 
 describe('a member on the application’s HTTP server', () => {

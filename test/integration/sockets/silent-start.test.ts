@@ -32,7 +32,7 @@ describe("the startup warning with waitFor: 'start'", () => {
             listen: { server: createServer() },
             advertise: addressAt(own as number),
             peers: [addressAt(other as number)],
-            secret: 'a secret',
+            secret: 'a secret that is only for this test',
           },
         ],
         () => /your server is not listening yet: call its listen\(\) before you await a lock/,

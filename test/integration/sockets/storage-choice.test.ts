@@ -17,7 +17,10 @@ const listen = { port: 0 }
 describe('the storage option', () => {
   const networked: Record<string, (port: number) => JoinOptions> = {
     'a port': () => ({ listen }),
-    "the application's server": () => ({ listen: { server: createServer() }, secret: 'of this test' }),
+    "the application's server": () => ({
+      listen: { server: createServer() },
+      secret: 'a secret that is only for this test',
+    }),
     'a transport': (port) => ({ transport: webSocketTransport({ listen: { port } }), peers: [addressAt(port)] }),
     'a thread': () => ({ listen, thread: true }),
     discovery: () => ({ listen, peers: async () => [] }),

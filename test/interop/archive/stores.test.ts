@@ -249,7 +249,7 @@ describe('s3Archive, with SeaweedFS and the AWS SDK', () => {
     })
     const env = {
       POD_IP: '127.0.0.1',
-      COORD_SECRET: 'for this test only',
+      COORD_SECRET: 'a secret that is only for this test',
       HOME: project.folder(),
       AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`,
       AWS_ACCESS_KEY_ID: 'test',

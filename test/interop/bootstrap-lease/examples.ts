@@ -55,7 +55,12 @@ export async function runExample(bundle: Bundle, store: StoreSettings): Promise<
 
   const start = async (): Promise<Instance> => {
     const [port, memberPort] = await freePorts(2)
-    const variables = { ...env, COORD_SECRET: 'for this test only', PORT: `${port}`, MEMBER_PORT: `${memberPort}` }
+    const variables = {
+      ...env,
+      COORD_SECRET: 'a secret that is only for this test',
+      PORT: `${port}`,
+      MEMBER_PORT: `${memberPort}`,
+    }
     const child = children.add(spawn(process.execPath, [program], { env: variables }))
     const instance = { process: child, output: outputOf(child), url: `http://127.0.0.1:${port}` }
     for (const path of probes) assert.match(await get(instance, path), /^(alive|ready)$/m)
@@ -91,7 +96,12 @@ export async function runArchiveExample(bundle: Bundle, store: StoreSettings): P
   const source = replaceOnce(readFileSync(original, 'utf8'), 'kubernetesLease("orders")', lease)
   const program = original.replace(/\.mjs$/, '-adapted.mjs')
   writeFileSync(program, replaceOnce(source, 'port: 7400', `port: ${memberPort}`))
-  const env = { DATABASE_URL: postgres.url(), COORD_SECRET: 'for this test only', POD_IP: '127.0.0.1', PORT: `${port}` }
+  const env = {
+    DATABASE_URL: postgres.url(),
+    COORD_SECRET: 'a secret that is only for this test',
+    POD_IP: '127.0.0.1',
+    PORT: `${port}`,
+  }
 
   const visitNewPod = async (): Promise<number> => {
     const child = children.add(spawn(process.execPath, [program], { env }))

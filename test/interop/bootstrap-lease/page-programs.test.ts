@@ -17,7 +17,7 @@ describe('the manual’s programs for replicas', () => {
   /** Starts a replica, and checks that it is the `count`th to increment a counter of the ensemble. */
   async function startReplica(code: string, env: NodeJS.ProcessEnv, count: number) {
     const counting = `${code}\nconsole.log('start', await coord.counter('/starts').add())`
-    const replica = await project.start(counting, { COORD_SECRET: 'for this test only', ...env })
+    const replica = await project.start(counting, { COORD_SECRET: 'a secret that is only for this test', ...env })
     assert.match(replica.output(), new RegExp(`^start ${count}$`, 'm'))
     return replica
   }

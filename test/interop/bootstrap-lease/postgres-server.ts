@@ -1,7 +1,7 @@
 /** Runs a real PostgreSQL server on loopback, in a temporary directory. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, type SpawnOptions, spawn } from 'node:child_process'
-import { chownSync } from 'node:fs'
+import { chownSync, writeFileSync } from 'node:fs'
 import pg from 'pg'
 import { until } from '../../integration/sockets/fixture.ts'
 import { isRunning, outputOf, stop } from '../../support/children.ts'
@@ -57,7 +57,7 @@ export class PostgresServer implements AsyncDisposable {
     const output = outputOf(child)
     const isReady = (): boolean => {
       assert.ok(isRunning(child), `PostgreSQL has exited: ${output()}`)
-      return output().includes('ready to accept connections')
+      return /ready to accept (read.only )?connections/.test(output())
     }
     await until('PostgreSQL accepts connections', isReady, 120_000)
   }
@@ -70,6 +70,13 @@ export class PostgresServer implements AsyncDisposable {
   /** Stops the server without flushing its write-ahead log buffers, as a crash would. */
   crash(): Promise<void> {
     return stop(this.#process, 'SIGQUIT')
+  }
+
+  /** Restarts the server as a standby that has no primary. */
+  async demote(): Promise<void> {
+    await this.crash()
+    writeFileSync(this.#folder.at('data', 'standby.signal'), '')
+    await this.start()
   }
 
   url(database = 'postgres', user = 'admin'): string {

@@ -6,7 +6,7 @@ import { run } from '../../../adapters/cli/run.ts'
 
 const [what = '', address = '', volume = ''] = process.argv.slice(2)
 const peers = [1, 2, 3].map((number) => `ws://10.99.0.${number}:7400`)
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 
 if (what === 'member') {
   const advertise = `ws://${address}:7400`

@@ -85,7 +85,7 @@ describe('the manual’s programs for other products', () => {
       import { createServer } from 'node:http'
       const port = { port: Number(process.env.PORT), host: '127.0.0.1' }
       const peers = ${JSON.stringify(ports.map((port) => `ws://127.0.0.1:${port}`))}
-      const secret = 'for this test only'
+      const secret = 'a secret that is only for this test'
       const storage = 'memory'
       ${snippetOf('docs/guides/frameworks.md', 'Express')}
       app.get('/', async (request, response) => response.json(await coord.counter('/visits').add()))

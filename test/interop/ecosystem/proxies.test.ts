@@ -19,7 +19,7 @@ import { requireProgram } from '../../support/requirements.ts'
 import { nginxWith } from './nginx.ts'
 import { Neighbour, type NeighbourOptions } from './program.ts'
 
-const secret = 'for this test only'
+const secret = 'a secret that is only for this test'
 
 /** Returns an example configuration with its ports replaced. */
 function configured(file: string, port: number, application: number): string {

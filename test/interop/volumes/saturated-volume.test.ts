@@ -47,7 +47,7 @@ describe('a saturated volume', () => {
       }
       const start = (index: number): ChildProcess => {
         const network = { name: `m${index}`, listen: { host: '127.0.0.1', port: ports[index] as number }, peers }
-        const options = size === 1 ? {} : { ...network, secret: 'of this test' }
+        const options = size === 1 ? {} : { ...network, secret: 'a secret that is only for this test' }
         const plan: Saturation = { options, paths: allPaths[index] ?? [], valueCount: size * count, valueBytes }
         return startProgram(program, [(volumes[index] as Volume).path, kind, JSON.stringify(plan)])
           .on('message', onReport)

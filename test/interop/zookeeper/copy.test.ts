@@ -8,7 +8,7 @@ import type { Said } from '../../integration/adapters/run-cli.ts'
 import { runCli } from '../../integration/adapters/run-cli.ts'
 import { longSessionMs, startZooKeeper, type ZooKeeperServer } from './server.ts'
 
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 const none = { created: 0, changed: 0, unchanged: 0, ephemeral: 0, deleted: 0, numbered: 0, quotas: 0 }
 
 type Compared = CopyCounts & { readonly differences: readonly string[] }

@@ -37,7 +37,7 @@ describe('the Kubernetes example', () => {
       const env = {
         ...variables,
         COORD_DIR: join(folder, `data-${index}`),
-        COORD_SECRET: 'for this test only',
+        COORD_SECRET: 'a secret that is only for this test',
         HOST: host,
         HOSTNAME: `orders-${index}`,
         NODE_OPTIONS: `--import=${resolve('test/package/frameworks/pod-names.mjs')}`,

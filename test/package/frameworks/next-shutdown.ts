@@ -9,7 +9,11 @@ import { stopBehindProxy } from './keep-alive.ts'
 
 export async function checkNextShutdown(folder: string): Promise<void> {
   const [port, coordPort] = (await freePorts(2)) as [number, number]
-  const env = { COORD_PORT: coordPort, COORD_PEERS: `ws://127.0.0.1:${coordPort}`, COORD_SECRET: 'for this test only' }
+  const env = {
+    COORD_PORT: coordPort,
+    COORD_PEERS: `ws://127.0.0.1:${coordPort}`,
+    COORD_SECRET: 'a secret that is only for this test',
+  }
   // Behind a load balancer, the keep-alive timeout is longer than the platform's grace period.
   const manifest = join(folder, 'package.json')
   writeFileSync(manifest, readFileSync(manifest, 'utf8').replace('next start', 'next start --keepAliveTimeout 3600000'))

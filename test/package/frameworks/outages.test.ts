@@ -75,10 +75,10 @@ describe('an example that serves requests', () => {
       ...['PORT', 'WEB_PORTS'].map((name) => [name, `${port}`]),
       ...['HOST', 'COORD_HOST', 'POD_IP'].map((name) => [name, '127.0.0.1']),
       ...['PEERS', 'COORD_PEERS'].map((name) => [name, voter.member.address]),
-      ...['NAME', 'HOSTNAME', 'COORD_SECRET', 'COORD_DIR', 'SHOP_DIR'].map((name) => [name, 'orders']),
+      ...['NAME', 'HOSTNAME', 'COORD_SECRET', 'COORD_DIR'].map((name) => [name, 'orders']),
     ])
     const program = await bundle(file, edit)
-    const child = spawn(process.execPath, [program], { cwd: dirname(program), env, detached: true })
+    const child = spawn(process.execPath, [program, 'orders'], { cwd: dirname(program), env, detached: true })
     const signalGroup = (signal: string): void => void (isRunning(child) && process.kill(-child.pid!, signal))
     const output = outputOf(child)
 

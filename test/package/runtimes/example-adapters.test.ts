@@ -11,7 +11,7 @@ import { Project, type Started } from './project.ts'
 import { newestBinary } from './runtimes.ts'
 
 const guide = 'docs/guides/adapters.md'
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 const all = [1, 2, 3] as const
 
 /** The guide's member, with its number and further options as arguments. */

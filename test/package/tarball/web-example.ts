@@ -43,7 +43,7 @@ export function describeWebExample({ name, builds = false, shares, path = '/', c
       const ports = await freePorts(3)
       const coordPorts = shares ? ports : await freePorts(3)
       const peers = coordPorts.map((port) => `ws://127.0.0.1:${port}`).join()
-      const secret = 'for this test only'
+      const secret = 'a secret that is only for this test'
       for (const [index, port] of ports.entries()) {
         const env = { PEERS: peers, COORD_PEERS: peers, COORD_PORT: coordPorts[index], COORD_SECRET: secret }
         servers.push(new Server(folder, port, { ...env, COORD_DIR: join(folder, `data-${index}`) }))

@@ -85,7 +85,8 @@ export const examples: readonly Example[] = [
     program: 'shop/shop.ts',
     deploy: (site, [, port]) => {
       // The shop starts its other processes itself, and replaces those that exit.
-      const start = (): void => void site.spawn({ SHOP_DIR: site.folder.path, PORT: `${port}` })
+      // The shop of release 0.14.0 reads its directory from SHOP_DIR.
+      const start = (): void => void site.spawn({ SHOP_DIR: site.folder.path, PORT: `${port}` }, [site.folder.path])
       const mailed = (): string[] =>
         readFileSync(site.folder.at('mails.txt'), 'utf8')
           .match(/(?<=: order )\d+/g)

@@ -72,9 +72,9 @@ export class Site implements AsyncDisposable {
   }
 
   /** Starts a process in a group of its own, which includes the processes that it starts. */
-  spawn(variables: NodeJS.ProcessEnv): ChildProcess {
+  spawn(variables: NodeJS.ProcessEnv, args: readonly string[] = []): ChildProcess {
     const env = { PATH: process.env['PATH'], FOLDER: this.folder.path, TEST_PID: `${process.pid}`, ...variables }
-    const child = spawn(process.execPath, [this.folder.at('current/main.mjs')], { env, detached: true })
+    const child = spawn(process.execPath, [this.folder.at('current/main.mjs'), ...args], { env, detached: true })
     this.#children.set(child, outputOf(child))
     return child
   }

@@ -46,7 +46,7 @@ export const addressAt = (port: number): string => `ws://127.0.0.1:${port}`
 /** The variables that the README sets on every machine. */
 export const ensembleAt = (ports: readonly number[]): Record<string, string> => ({
   COORD_PEERS: ports.map(addressAt).join(),
-  COORD_SECRET: 'of the test of the docs',
+  COORD_SECRET: 'a secret that is only for this test',
 })
 
 export async function withFreePorts(code: string, processes: number): Promise<TogetherProgram> {

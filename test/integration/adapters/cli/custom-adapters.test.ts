@@ -12,7 +12,7 @@ import { refusesMisuse, test, until, type World } from '../../sockets/fixture.ts
 import { Database, type Wrapping, wrappedTransport } from '../custom-adapters.ts'
 import { runCli, type Said } from '../run-cli.ts'
 
-const secret = 'of the test'
+const secret = 'a secret that is only for this test'
 const program = ['node', '/my app/coord.mjs']
 const timeout = ['--timeout', '50']
 

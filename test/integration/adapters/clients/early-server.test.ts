@@ -12,7 +12,7 @@ describe('serveClients when the application calls listen() afterwards', () => {
     await using coord = await joinEnsemble({
       listen: { server },
       storage: 'memory',
-      secret: 'of this test',
+      secret: 'a secret that is only for this test',
       waitFor: 'start',
     })
     const serving = serveClients(coord, { server, authenticate: () => ({ root: '/', access: 'write' }) })

@@ -124,7 +124,11 @@ describe("a new ensemble whose members use the application's server", () => {
       `import { createServer } from 'node:http'
       export default { listen: { server: createServer().listen(0, '127.0.0.1').unref() }, storage: 'memory' }`,
     )
-    const coord = await world.join({ thread: pathToFileURL(module), secret: 'of this test', joinTimeoutMs: 8000 })
+    const coord = await world.join({
+      thread: pathToFileURL(module),
+      secret: 'a secret that is only for this test',
+      joinTimeoutMs: 8000,
+    })
     await coord.lock('/x')
   })
 })

@@ -60,7 +60,7 @@ describe('the /zookeeper/config node', () => {
       [at(first), at(second)].sort(),
     )
     // The restarted member has a different client address.
-    await using third = await serveZooKeeper(c, { port: 0, advertise: 'zoo.example:2181' })
+    await using third = await serveZooKeeper(c, { port: 0, advertise: 'zoo.example:2181', allowAnyone: true })
     const restarted = await ensemble.until(ensemble.restart(b))
     await using again = await serveZooKeeper(restarted, { port: 0 })
     await ensemble.advance(5000)

@@ -10,7 +10,7 @@ const coord = await joinEnsemble({
   sessionTimeoutMs: 600_000,
   crashDelayMs: 0,
   valueEncoding: 'json',
-  storage,
+  ...(storage && { storage }),
   ...options,
 })
 

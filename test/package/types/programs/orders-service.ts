@@ -16,7 +16,7 @@ export async function main(): Promise<void> {
     storage: 'memory',
     advertise: 'ws://10.0.0.5:8080',
     peers: ['ws://10.0.0.5:8080', 'ws://10.0.0.6:8080', 'ws://10.0.0.7:8080'],
-    secret: process.env['COORD_SECRET'] ?? 'only for the example',
+    secret: process.env['COORD_SECRET'],
     valueEncoding: 'json',
     signal: AbortSignal.timeout(30_000),
   })

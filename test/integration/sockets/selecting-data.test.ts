@@ -1,0 +1,74 @@
+/** A slip in an option that selects the data would silently start a second ensemble, so it is an error. */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
+import { ClassicLevel } from 'classic-level'
+import { joinEnsemble } from 'embedded-coord'
+import { s3Archive } from 'embedded-coord/adapters/archive-s3'
+import { postgresArchive, postgresLease } from 'embedded-coord/adapters/bootstrap-postgres'
+import { FileStorage } from 'embedded-coord/adapters/storage-file'
+import { folderFor } from '../../support/temp-folder.ts'
+
+describe('an option that selects the data', () => {
+  const folder = folderFor('each')
+
+  for (const name of ['share', 'storage', 'namespace', 'peers', 'bootstrap', 'archive'])
+    it(`rejects an explicit undefined for ${name}`, async () => {
+      await assert.rejects(joinEnsemble({ [name]: undefined }), { name: 'TypeError', message: new RegExp(`^${name} `) })
+    })
+
+  it('rejects an undefined storage that the module of a thread exports', async () => {
+    writeFileSync(folder.at('options.mjs'), 'export default { storage: process.env.NO_SUCH_VARIABLE }')
+    await assert.rejects(joinEnsemble({ thread: pathToFileURL(folder.at('options.mjs')) }), /storage is undefined/)
+  })
+
+  it('accepts an undefined share or storage beside the other', async () => {
+    await (await joinEnsemble({ share: folder.at('a b'), storage: undefined })).close()
+    await (await joinEnsemble({ share: undefined, storage: folder.at('c d') })).close()
+  })
+
+  const pool = { query: async () => ({ rows: [] }) }
+  const s3 = { putObject() {} } as never
+  const listen = { port: 0 }
+  const uses: Record<string, (text: string) => unknown> = {
+    share: (text) => joinEnsemble({ share: folder.at(text) }),
+    storage: (text) => joinEnsemble({ storage: folder.at(text, 'coord') }),
+    namespace: (text) => joinEnsemble({ namespace: `/${text}` }),
+    restoreFrom: (text) => joinEnsemble({ restoreFrom: folder.at(text) }),
+    zone: (zone) => joinEnsemble({ zone }),
+    'listen.host': (host) => joinEnsemble({ listen: { port: 0, host }, storage: 'memory' }),
+    dns: (dns) => joinEnsemble({ listen, storage: 'memory', peers: { dns: dns.replace('orders', 'localhost') } }),
+    'file of peers': (text) => joinEnsemble({ listen, storage: 'memory', peers: { file: folder.at(text) } }),
+    FileStorage: (text) => new FileStorage(folder.at(text)),
+    postgresLease: (name) => postgresLease(pool, name),
+    postgresArchive: (name) => postgresArchive(pool, name),
+    bucket: (bucket) => s3Archive(s3, { bucket, prefix: 'orders' }),
+    prefix: (prefix) => s3Archive(s3, { bucket: 'shop', prefix }),
+  }
+  for (const [name, use] of Object.entries(uses))
+    it(`rejects a control character or surrounding whitespace in ${name}`, async () => {
+      for (const text of ['orders\r', 'orders ', ' orders', '\uFEFForders', 'orders\u00a0', 'orders\tx'])
+        await assert.rejects(async () => use(text), { name: 'TypeError', message: new RegExp(`${name}.* must not`) })
+      assert.deepEqual(readdirSync(folder.path), [])
+    })
+
+  it('says where the data may be', async () => {
+    const directory = folder.at('coord\r')
+    const isPlaced = ({ message }: Error) => message.includes(`data is in ${JSON.stringify(directory)}`)
+    await assert.rejects(joinEnsemble({ share: directory }), isPlaced)
+    await using db = new ClassicLevel(directory)
+    await assert.rejects(joinEnsemble({ storage: db }), isPlaced)
+  })
+
+  it('has no default in an example, which would hide a variable that an env file has failed to set', () => {
+    const sources = readdirSync('examples', { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.(ts|m?js)$/.test(file) && !file.includes('node_modules'))
+      .map((file) => `examples/${file}`)
+    const hasDefault =
+      /env\W+\w*(DIR|DIRECTORY|PEERS)\W* (\?\?|\|\|)|\b[A-Z_]*(DIR|PEERS)(: \w+)? = .*\} = process\.env/
+    assert.deepEqual(
+      ['README.md', ...sources].filter((file) => hasDefault.test(readFileSync(file, 'utf8'))),
+      [],
+    )
+  })
+})
