@@ -3,26 +3,43 @@
 import { isMissingNode } from '../../../lib/api/results.ts'
 import type { MultiOperation } from '../../../lib/api/znodes.ts'
 import { hasCode } from '../../../lib/base/errors.ts'
+import { originalNameOf } from '../../../lib/core/jobs/records/outcome-records.ts'
 import { cancellationOf, retriedJob } from '../../../lib/core/jobs/records/records.ts'
 import { cancelledKeptMs } from '../../../lib/core/jobs/records/run-record.ts'
+import { keyIn } from '../../../lib/core/jobs/records/step-records.ts'
 import { isConflict } from '../../../lib/recipes/common/failures.ts'
-import { findNow, readNode } from '../../../lib/recipes/common/nodes.ts'
+import { findNow, type NodeContent, readNode } from '../../../lib/recipes/common/nodes.ts'
 import { ensureParent } from '../../../lib/recipes/common/parents.ts'
 import { below } from '../../../lib/recipes/common/paths.ts'
 import type { JobCommandResult } from '../../../lib/recipes/jobs/job-commands.ts'
 import type { JobTarget, QueueCall } from '../../../lib/recipes/jobs/jobs-backend.ts'
 import { isSameJob } from '../../../lib/recipes/jobs/jobs-tree.ts'
+import { asideNameIn } from './dead-letters.ts'
 
-export async function retryInTransaction({
-  context,
+/** Reads the job's dead letter, even if a later job with its id has set it aside. */
+async function findDeadLetter({
   session,
   paths,
   name,
+  czxid,
+  key,
   signal,
-}: JobTarget): Promise<JobCommandResult> {
-  const path = below(paths.failed, name)
-  const found = await findNow(session, () => readNode(session, path, { signal }), signal)
+}: JobTarget): Promise<(NodeContent & { readonly name: string }) | undefined> {
+  const aside = czxid === undefined ? undefined : asideNameIn(paths, name, key)
+  for (const own of aside === undefined ? [name] : [name, aside]) {
+    const node = await readNode(session, below(paths.failed, own), { signal })
+    if (node !== undefined && (czxid === undefined || isSameJob(czxid, node.data) || keyIn(node.data) === key))
+      return { ...node, name: own }
+  }
+  return undefined
+}
+
+export async function retryInTransaction(target: JobTarget): Promise<JobCommandResult> {
+  const { context, session, paths, signal } = target
+  const found = await findNow(session, () => findDeadLetter(target), signal)
   if (found === undefined) return { outcome: 'absent', czxid: 0n }
+  const path = below(paths.failed, found.name)
+  const name = originalNameOf(found.name, keyIn(found.data))
   await ensureParent(context, session, paths.tasks, signal)
   try {
     const [, { stat }] = await session.multi(
@@ -35,14 +52,22 @@ export async function retryInTransaction({
     return { outcome: 'applied', czxid: stat.czxid }
   } catch (error) {
     if (hasCode(error, 'COORD_NODE_EXISTS')) return { outcome: 'exists', czxid: 0n }
-    // Another process has retried or cancelled the job since it was read.
-    if (hasCode(error, 'COORD_LOCK_LOST')) return { outcome: 'absent', czxid: 0n }
+    // Another process has retried, cancelled or set aside the dead letter since it was read, or the server has
+    // deleted `items`, which is a container.
+    if (hasCode(error, 'COORD_LOCK_LOST') || hasCode(error, 'COORD_NO_NODE')) return retryInTransaction(target)
     throw error
   }
 }
 
 export async function cancelInTransaction(target: JobTarget): Promise<boolean> {
-  await target.session.sync(target.paths.root, { signal: target.signal })
+  const { session, paths, name, czxid, key, signal } = target
+  await session.sync(paths.root, { signal })
+  if (await cancelUnderName(target)) return true
+  const aside = czxid === undefined ? undefined : asideNameIn(paths, name, key)
+  return aside !== undefined && cancelUnderName({ ...target, name: aside })
+}
+
+async function cancelUnderName(target: JobTarget): Promise<boolean> {
   for (;;) {
     const outcome = await tryToCancel(target)
     if (outcome !== 'changed') return outcome === 'applied'

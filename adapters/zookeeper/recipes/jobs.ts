@@ -8,6 +8,7 @@ import { toJson } from '../../../lib/recipes/common/json.ts'
 import { childCount, listChildren, statsIn } from '../../../lib/recipes/common/parents.ts'
 import { below } from '../../../lib/recipes/common/paths.ts'
 import { stepsUnsupportedError } from '../../../lib/recipes/jobs/job-commands.ts'
+import { isDeadLetter } from '../../../lib/recipes/jobs/job-endings.ts'
 import type {
   AssignedJob,
   BackendSettings,
@@ -17,6 +18,7 @@ import type {
 } from '../../../lib/recipes/jobs/jobs-backend.ts'
 import { type JobsPaths, withRecord } from '../../../lib/recipes/jobs/jobs-tree.ts'
 import type { JobCounts } from '../../../lib/recipes/jobs/overview.ts'
+import { makeRoomForDeadLetter } from './dead-letters.ts'
 import { cancelInTransaction, pauseInTransaction, retryInTransaction } from './job-commands.ts'
 import { JobEnds } from './job-ends.ts'
 import { createJobsMaster } from './job-master.ts'
@@ -70,13 +72,17 @@ function createRunBackend(
     finish: (result, keptMs) => ends.finish(paths.ended, name, result, keptMs, (error) => unreadable.warn(error)),
     async fail(failed) {
       const data = withRecord({ ...record, failed }, value)
+      const ifHeld = { path: assignment, token }
+      const own = await makeRoomForDeadLetter(context, { session, paths, name, record: { ...record }, ifHeld })
       // Nothing removes old dead letters on ZooKeeper's servers, so they expire.
-      let moved = await ends.move(paths.failed, name, data, deadLetterTtlOf({ ...record }, deadLetterKeptMs))
+      let moved = await ends.move(paths.failed, own, data, deadLetterTtlOf({ ...record }, deadLetterKeptMs))
       // ZooKeeper has no TTL nodes by default. The dead letter then stays until it is retried or cancelled.
       if (typeof moved === 'object' && hasCode(moved.error, 'COORD_UNIMPLEMENTED'))
-        moved = await ends.move(paths.failed, name, data, undefined)
+        moved = await ends.move(paths.failed, own, data, undefined)
       if (typeof moved === 'object') unrecorded.warn(moved.error)
-      return moved === 'done' ? 'unconfirmed' : 'rejected'
+      if (moved !== 'done') return 'rejected'
+      // The caller looks for an unconfirmed dead letter only under the job's own name.
+      return own !== name && (await isDeadLetter(session, paths, own, loaded?.czxid)) ? 'confirmed' : 'unconfirmed'
     },
     putBack: (run) => ends.putBack(run && toJson(run)),
   }

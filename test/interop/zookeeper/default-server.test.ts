@@ -77,6 +77,18 @@ describe('the recipes on Apache ZooKeeper', () => {
       assert.equal((await jobs.counts()).failed, 0)
     })
 
+    it('keep the dead letters of two jobs with one id', async () => {
+      const jobs = client.jobs('invoices')
+      await using worker = await jobs.work(bounce, { attempts: 1 })
+      worker.on('failed', () => {})
+      for (const month of ['March', 'April'])
+        await assert.rejects((await jobs.submit(month, { id: 'ann' })).result(wait), { code: 'COORD_JOB_FAILED' })
+      assert.deepEqual(
+        (await jobs.list('failed')).map(({ value }) => value),
+        ['April', 'March'],
+      )
+    })
+
     it('warn if the server rejects a dead letter for another reason', async () => {
       const jobs = client.jobs('protected')
       await jobs.submit(1)

@@ -1,9 +1,9 @@
 /** Test cases for every backend of job queues, shared by all stages. */
 import assert from 'node:assert/strict'
-import { jobs, type Worker } from '../../../../lib/recipes/index.ts'
+import { jobs, type SubmitJobOptions, type Worker } from '../../../../lib/recipes/index.ts'
 import { testWith } from '../../../support/with-fixture.ts'
 import { aborted } from '../fixture.ts'
-import type { OpenStage } from '../stage.ts'
+import type { OpenStage, Stage } from '../stage.ts'
 
 const failed = { code: 'COORD_JOB_FAILED' }
 const expectFailures = <T>(worker: Worker<T>) => worker.on('failed', () => {})
@@ -146,5 +146,103 @@ export function jobsBackendCases(open: OpenStage): void {
       for (const mails of [shop.jobs('mails'), jobs(shop, 'mails'), jobs(session, 'mails')])
         assert.equal(await stage.until((await stage.until(mails.submit('ann'))).result()), 'sent to ann')
     })
+  })
+
+  describe('jobs with one id that fail permanently', () => {
+    const large = 'x'.repeat(900_000)
+
+    /** Lets a job fail for each month. After `repair()`, a job succeeds with its value's first word. */
+    async function failAll(stage: Stage<2, unknown>, months: readonly string[], options: SubmitJobOptions = {}) {
+      const invoices = stage.clients[0].jobs<string, string>('invoices')
+      const nameOf = (value: string | undefined) => value?.split(' ')[0] ?? ''
+      let isBroken = true
+      const send = (value: string) => (isBroken ? assert.fail(`no address in ${nameOf(value)}`) : nameOf(value))
+      const worker = expectFailures(await stage.until(invoices.work(send, { attempts: 1 })))
+      const handles = []
+      for (const month of months) {
+        const job = await stage.until(invoices.submit(month, { id: 'ann', ...options }))
+        await assert.rejects(stage.until(job.result()), failed)
+        handles.push(job)
+      }
+      const left = async () => (await stage.until(invoices.list('failed'))).map(({ value }) => nameOf(value)).sort()
+      const repair = () => {
+        isBroken = false
+      }
+      return { invoices, worker, handles, left, repair }
+    }
+
+    test('keep a dead letter each, which is retried under the original id', async (stage) => {
+      const { invoices, left, repair } = await failAll(stage, [`March ${large}`, `April ${large}`])
+      assert.deepEqual(await left(), ['April', 'March'])
+      const [latest = '', earlier = ''] = (await stage.until(invoices.failed())).map(({ id }) => id)
+      assert.match(`${latest} ${earlier}`, /^ann ann~[\da-f]{32}$/)
+      await assert.rejects(stage.until(invoices.job('ann').result()), { message: /April/ })
+      repair()
+      await stage.until(invoices.job(earlier).retry())
+      assert.equal(await stage.until(invoices.job('ann').result()), 'March')
+      assert.deepEqual(await left(), ['April'])
+    })
+
+    test('are told apart by the handles from submit', async (stage) => {
+      const { handles, left, repair } = await failAll(stage, ['March', 'April', 'May'])
+      const [march, april] = handles
+      assert.ok(march !== undefined && april !== undefined)
+      await assert.rejects(stage.until(march.result()), { message: /March/ })
+      await stage.until(april.cancel())
+      await assert.rejects(stage.until(april.retry()), { code: 'COORD_NO_NODE' })
+      assert.deepEqual(await left(), ['March', 'May'])
+      repair()
+      await stage.until(march.retry())
+      assert.deepEqual([await stage.until(march.result()), await left()], ['March', ['May']])
+    })
+
+    test('are retried by their id, the latest first', async (stage) => {
+      const { invoices, repair } = await failAll(stage, ['March', 'April', 'May'])
+      repair()
+      for (const month of ['May', 'April', 'March']) {
+        await stage.until(invoices.job('ann').retry())
+        assert.equal(await stage.until(invoices.job('ann').result()), month)
+      }
+    })
+
+    test('are all removed by cancelling their id', async (stage) => {
+      const { invoices, left } = await failAll(stage, Array(13).fill('March'))
+      await assert.rejects(stage.until((await stage.until(invoices.submit('April', { id: 'ann~x' }))).result()), failed)
+      assert.equal((await left()).length, 14)
+      await stage.until(invoices.job('ann').cancel())
+      assert.deepEqual(await left(), ['April'])
+    })
+
+    test('leave one dead letter if they are replacements', async (stage) => {
+      const { left } = await failAll(stage, ['March', 'April', 'May'], { replace: true })
+      assert.deepEqual(await left(), ['May'])
+    })
+
+    test('leave one dead letter if a schedule submits them', async (stage) => {
+      const { invoices, worker, left } = await failAll(stage, [])
+      let failures = 0
+      worker.on('failed', () => failures++)
+      const schedule = invoices.schedule('feed', { everyMs: 200 }, 'poll')
+      await stage.within(2000, () => assert.ok(failures >= 3))
+      await stage.until(schedule.close())
+      assert.deepEqual(await left(), ['poll'])
+    })
+
+    for (const permissions of ['rwa', 'wa'])
+      test(`keep the earlier dead letter and its ACL (${permissions})`, async (stage, [client]) => {
+        const { invoices } = await failAll(stage, ['March'])
+        const folder = '/jobs/invoices/failed'
+        const acl = [{ scheme: 'world', id: 'anyone', permissions }]
+        await stage.until(client.setAcl(`${folder}/ann`, acl))
+        await stage.until(invoices.submit('April', { id: 'ann' }))
+        await stage.within(500, async () => assert.equal((await stage.until(invoices.counts())).failed, 2))
+        const found = []
+        for (const name of (await stage.until(client.getChildren(folder))).children) {
+          const [entry] = (await stage.until(client.getAcl(`${folder}/${name}`))).acl
+          await stage.until(client.setAcl(`${folder}/${name}`, [{ scheme: 'world', id: 'anyone', permissions: 'ra' }]))
+          found.push(`${(await stage.until(invoices.job(name).status()))?.value} ${entry?.permissions}`)
+        }
+        assert.deepEqual(found.sort(), ['April cdrwa', `March ${permissions}`])
+      })
   })
 }

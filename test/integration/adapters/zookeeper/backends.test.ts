@@ -1,6 +1,7 @@
 /** Runs the backends for ZooKeeper's servers through our gateway. test/interop/zookeeper runs the same cases on ZooKeeper. */
 import assert from 'node:assert/strict'
 import { connectZooKeeper, serveZooKeeper, type ZooKeeperGateway } from '../../../../adapters/zookeeper/index.ts'
+import { ignoring } from '../../../../lib/base/errors.ts'
 import { type Coord, joinEnsemble } from '../../../../lib/index.ts'
 import { jobsBackendCases } from '../../../behaviour/recipes/cases/jobs.ts'
 import { limitBackendCases } from '../../../behaviour/recipes/cases/rate-limit.ts'
@@ -51,6 +52,25 @@ describe('the backends of connectZooKeeper', () => {
     await master.close()
     assert.deepEqual(await assigners(), [true])
     assert.equal(runs.length, count)
+  })
+
+  it('retry a dead letter although the server deletes the empty container of the jobs meanwhile', async () => {
+    await using client = await connect()
+    const invoices = client.jobs('invoices')
+    const worker = await invoices.work(() => assert.fail('no address'), { attempts: 1 })
+    worker.on('failed', () => {})
+    const job = await invoices.submit('March')
+    await assert.rejects(job.result(), { code: 'COORD_JOB_FAILED' })
+    await worker.close()
+    const { session } = client.recipeContext()
+    const { multi } = session
+    session.multi = (async (...args: Parameters<typeof multi>) => {
+      session.multi = multi
+      await coord.delete('/jobs/invoices/items').catch(ignoring('COORD_NO_NODE'))
+      return session.multi(...args)
+    }) as typeof multi
+    await job.retry()
+    assert.deepEqual([session.multi === multi, (await job.status())?.state], [true, 'waiting'])
   })
 
   it('reject the features that need a state machine', async () => {
