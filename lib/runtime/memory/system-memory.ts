@@ -17,8 +17,8 @@ export function readMemoryLimits(execArgv: readonly string[] = process.execArgv)
   const reported = (): number | undefined => (isNode() ? process.constrainedMemory() : undefined)
   const heap = hasHeapLimit() ? limitFrom(() => readOldSpaceLimit(execArgv)) : none
   if (!mayInspectSystem()) return { heap, memory: none }
-  const memory = limitFrom(() => hardLimitOf(reported(), readIfExists))
-  const bytes = limitFrom(() => machineSizeOf(readIfExists))
+  const memory = limitFrom(() => hardLimitOf(reported(), tryRead))
+  const bytes = limitFrom(() => machineSizeOf(tryRead))
   return { heap, memory, machine: bytes < memory ? { bytes, readProcessBytes } : undefined }
 }
 
@@ -30,7 +30,7 @@ function bytesIn(text: string | undefined, field: string): number {
 
 function readProcessBytes(): number | undefined {
   const bytes = limitFrom(() => {
-    const status = readIfExists('/proc/self/status')
+    const status = tryRead('/proc/self/status')
     return bytesIn(status, 'VmRSS') + (bytesIn(status, 'VmSwap') || 0)
   })
   return bytes === none ? undefined : bytes
@@ -91,12 +91,12 @@ export function oldSpaceLimitOf(limit: number, { flags, workerYoungBytes, readMe
   return limit - (young ?? Math.min(youngGenerationMax, 0.05 * limit))
 }
 
-function readIfExists(path: string): string | undefined {
+/** A file may be missing, or denied by Node's permission model or a sandbox. The other sources of a limit still count. */
+function tryRead(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
+  } catch {
+    return undefined
   }
 }
 

@@ -35,6 +35,11 @@ describe("a member under Node's permission model", () => {
     assert.doesNotMatch(stderr, /EmbeddedCoordWarning/)
   })
 
+  it("derives its budget from the container's limit, although it may not read /sys/fs/cgroup", async () => {
+    const { stdout } = await run([], 'container')
+    assert.match(stdout, /memoryBudget of member .* derived from the container's memory limit/)
+  })
+
   it('starts with a warning if it may listen on a port but may not read /dev/shm', async () => {
     const { stdout, stderr } = await run(
       [...network, '--allow-fs-read=/proc/self/net/*'],
