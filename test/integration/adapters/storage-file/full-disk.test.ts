@@ -30,6 +30,26 @@ function fill(disk: VirtualFileDisk, operations: RegExp): void {
 }
 
 describe('FileStorage on a full disk', () => {
+  it('goes on writing in less room than a whole segment needs', async () => {
+    const { disk, storage } = await start()
+    const capacity = usedOn(disk) + 0x6000
+    disk.onOperation = (what) =>
+      /write|sync/.test(what) && usedOn(disk) > capacity
+        ? { error: errorOf('ENOSPC', 'full'), effect: 'none' }
+        : undefined
+    const before = usedOn(disk)
+    let used = before
+    await assert.rejects(async () => {
+      for (let zxid = 2; zxid < 1000; zxid += 1) {
+        await storage.commit({ append: [record(zxid)] })
+        await storage.reclaimSpace()
+        used = usedOn(disk)
+      }
+    }, /full/)
+    assert.ok(used - before >= 0x3000, `only ${used - before} of the free bytes were used`)
+    await storage.close()
+  })
+
   it('frees an abandoned checkpoint when it closes', async () => {
     const { disk, storage } = await start()
     const before = usedOn(disk)
