@@ -6,7 +6,9 @@
  * All state is derived from the tree. A job that has neither a group nor an order key is not indexed.
  */
 import { Heap } from '../../base/heap.ts'
+import { heapBytesOf } from '../../base/text-bytes.ts'
 import { type SubmittedJob, wasSubmittedBefore } from './group-order.ts'
+import { ListedNames } from './listed-names.ts'
 import { type Placed, unplaced } from './ready-order.ts'
 import type { JobLabels } from './records/records.ts'
 
@@ -25,8 +27,8 @@ export interface Backlog {
 interface Group {
   readonly name: string
   /** The names of the group's nodes in each folder. They stay undefined for the jobs without a group. */
-  items: Set<string> | undefined
-  failed: Set<string> | undefined
+  items: ListedNames | undefined
+  failed: ListedNames | undefined
   lanes: Map<string, Lane> | undefined
   orderedBytes: number
 }
@@ -51,14 +53,21 @@ interface LaneListener {
   onBlocked(name: string): void
 }
 
+/** `indexSize` includes short texts. */
+const longBytesOf = (text: string): number => (text.length > 16 ? heapBytesOf(text) : 0)
+
 const freeJobOf = ({ first, holders }: Lane): Member | undefined => (holders === undefined ? first : undefined)
 
 export class GroupIndex {
   readonly #groups = new Map<string, Group>()
   readonly #jobs = new Map<string, Group | Member>()
   readonly #deadLetters = new Map<string, JobLabels>()
+  /** Undefined until the groups are first listed. */
+  #names: ListedNames | undefined
   #laneCount = 0
   #memberCount = 0
+  /** The heap of long group names and order keys. Each job and dead letter has its own copy. */
+  textBytes = 0
   readonly #listener: LaneListener
 
   constructor(listener: LaneListener) {
@@ -75,12 +84,16 @@ export class GroupIndex {
     return Math.ceil(nodes / 3) + this.#laneCount + 2 * this.#groups.size
   }
 
-  /** The names of the groups that have jobs or dead letters, in no particular order. */
-  *names(): Generator<string, void, undefined> {
-    for (const { name, items, failed } of this.#groups.values()) if ((items ?? failed) !== undefined) yield name
+  /** The names of the groups that have jobs or dead letters. */
+  get names(): ListedNames {
+    if (this.#names !== undefined) return this.#names
+    this.#names = new ListedNames()
+    for (const { name, items, failed } of this.#groups.values())
+      if ((items ?? failed) !== undefined) this.#names.add(name)
+    return this.#names
   }
 
-  nodesOf(group: string, folder: 'items' | 'failed'): ReadonlySet<string> | undefined {
+  nodesOf(group: string, folder: 'items' | 'failed'): ListedNames | undefined {
     return this.#groups.get(group)?.[folder]
   }
 
@@ -91,6 +104,19 @@ export class GroupIndex {
       return { count: (group?.items?.size ?? 0) + (group?.failed?.size ?? 0), bytes: group?.orderedBytes ?? 0 }
     const { first, rest } = group?.lanes?.get(orderKey) ?? {}
     return { count: Number(first !== undefined) + (rest?.count ?? 0), bytes: (first?.bytes ?? 0) + (rest?.bytes ?? 0) }
+  }
+
+  /** Whether a job's group or, if it has none, its lane has only dead letters and jobs behind them. */
+  isBlocked({ group: name, orderKey }: JobLabels): boolean {
+    const group = this.#groups.get(name)
+    const hasFailed = (lane: Lane | undefined): boolean =>
+      lane?.holders?.some((job) => this.#deadLetters.has(job)) === true
+    if (name === '') return hasFailed(group?.lanes?.get(orderKey))
+    if (group?.failed === undefined) return false
+    let blocked = 0
+    for (const lane of group.lanes?.values() ?? [])
+      if (lane.first !== undefined && hasFailed(lane)) blocked += 1 + (lane.rest?.count ?? 0)
+    return blocked === (group.items?.size ?? 0)
   }
 
   groupOf(job: string): string {
@@ -112,7 +138,8 @@ export class GroupIndex {
   addJob({ name, czxid, key, group: groupName, orderKey, isRetried, bytes }: IndexedJob): void {
     if (groupName === '' && orderKey === '') return
     const group = this.#openGroup(groupName)
-    if (groupName !== '') group.items = (group.items ?? new Set()).add(name)
+    this.textBytes += longBytesOf(groupName)
+    if (groupName !== '') this.#joinGroup(group, 'items', name)
     if (orderKey === '') {
       this.#jobs.set(name, group)
       return
@@ -138,6 +165,7 @@ export class GroupIndex {
   removeJob(name: string): void {
     const found = this.#jobs.get(name)
     if (found === undefined) return
+    this.textBytes -= longBytesOf(this.groupOf(name))
     this.#jobs.delete(name)
     if (!('lane' in found)) {
       this.#leaveGroup(found, 'items', name)
@@ -166,16 +194,17 @@ export class GroupIndex {
   addDeadLetter(name: string, labels: JobLabels): void {
     if (labels.group === '' && labels.orderKey === '') return
     this.#deadLetters.set(name, labels)
+    this.textBytes += longBytesOf(labels.group) + longBytesOf(labels.orderKey)
     this.hold(name, labels)
     if (labels.group === '') return
-    const group = this.#openGroup(labels.group)
-    group.failed = (group.failed ?? new Set()).add(name)
+    this.#joinGroup(this.#openGroup(labels.group), 'failed', name)
   }
 
   removeDeadLetter(name: string): void {
     const labels = this.#deadLetters.get(name)
     if (labels === undefined) return
     this.#deadLetters.delete(name)
+    this.textBytes -= longBytesOf(labels.group) + longBytesOf(labels.orderKey)
     this.#leaveGroup(this.#openGroup(labels.group), 'failed', name)
     this.release(name, labels)
   }
@@ -223,12 +252,19 @@ export class GroupIndex {
     const lane = { orderKey, group, first: undefined, rest: undefined, holders: undefined }
     group.lanes = (group.lanes ?? new Map()).set(orderKey, lane)
     this.#laneCount += 1
+    this.textBytes += longBytesOf(orderKey)
     return lane
+  }
+
+  #joinGroup(group: Group, folder: 'items' | 'failed', name: string): void {
+    if (group[folder] === undefined) this.#names?.add(group.name)
+    group[folder] = (group[folder] ?? new ListedNames()).add(name)
   }
 
   #leaveGroup(group: Group, folder: 'items' | 'failed', name: string): void {
     group[folder]?.delete(name)
     if (group[folder]?.size === 0) group[folder] = undefined
+    if ((group.items ?? group.failed) === undefined) this.#names?.delete(group.name)
     this.#forgetIfEmpty(group)
   }
 
@@ -241,6 +277,7 @@ export class GroupIndex {
     const { group, first, holders } = lane
     if (first === undefined && holders === undefined) {
       this.#laneCount -= 1
+      this.textBytes -= longBytesOf(lane.orderKey)
       group.lanes?.delete(lane.orderKey)
       if (group.lanes?.size === 0) group.lanes = undefined
       this.#forgetIfEmpty(group)

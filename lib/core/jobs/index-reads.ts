@@ -7,6 +7,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { DispatchIndex } from './dispatch-index.ts'
 import { findLimit } from './group-limits.ts'
+import { type ListedNames, union } from './listed-names.ts'
 import { isReadyBefore, type ReadyJob } from './ready-order.ts'
 import { type LimitKind, type LimitsRecord, limitsIn } from './records/limit-records.ts'
 import { recordIn, startOptionsOf } from './records/records.ts'
@@ -164,25 +165,28 @@ export class IndexReader {
   read(read: IndexRead): IndexPage {
     const entries: IndexEntries[keyof IndexEntries][] = []
     const limit = Math.min(read.limit ?? entriesMax, entriesMax)
-    for (const entry of this.#entriesOf(read, limit + 1)) {
+    for (const entry of this.#entriesOf(read)) {
       if (entries.length === limit) return { entries, hasMore: true }
       entries.push(entry)
     }
     return this.#unreadable > unreadableMax ? missingPage : { entries, hasMore: false }
   }
 
-  *#entriesOf(read: IndexRead, count: number): Generator<IndexEntries[keyof IndexEntries]> {
+  *#entriesOf(read: IndexRead): Generator<IndexEntries[keyof IndexEntries]> {
     const { view, names, after } = read
     const { groups, waiting } = this.#index
     const [group] = names
     if (view === 'blockers') for (const name of names) yield this.#blockerOf(name) ?? null
     else if (view === 'waiting' || view === 'oldest') yield* this.#byReadyTime(read)
     else if (view === 'items' || view === 'failed') {
-      const nodes = groups.nodesOf(group ?? '', view) ?? []
-      for (const name of this.#sorted(nodes, after, count)) if (this.#find(view, name) !== undefined) yield name
+      const nodes = groups.nodesOf(group ?? '', view)
+      for (const name of this.#sorted(nodes, after)) if (this.#find(view, name) !== undefined) yield name
     } else {
-      const all = group === undefined ? new Set([...groups.names(), ...waiting.throttle.groups]) : [group]
-      for (const name of this.#sorted(all, after, count)) if (this.#isVisible(name)) yield this.#describe(name)
+      const all =
+        group === undefined
+          ? union(this.#sorted(groups.names, after), this.#sorted(waiting.throttle.groups, after))
+          : [group].filter((name) => after === undefined || name > after)
+      for (const name of all) if (this.#isVisible(name)) yield this.#describe(name)
     }
   }
 
@@ -218,18 +222,11 @@ export class IndexReader {
     while (assigned.first !== undefined) yield assigned.pop() as ReadyJob
   }
 
-  /** Yields the names after `after` in order. Sorts only `count` of them at first, because most callers stop there. */
-  *#sorted(names: Iterable<string>, after: string | undefined, count: number): Generator<string> {
-    const lowest = new Heap<string>((a, b) => a > b)
-    for (const name of names) {
+  *#sorted(names: ListedNames | undefined, after: string | undefined): Generator<string> {
+    for (const name of names?.after(after, (count) => (this.visited += count)) ?? []) {
       this.visited += 1
-      if ((after !== undefined && name <= after) || (lowest.size === count && name > (lowest.first as string))) continue
-      lowest.push(name)
-      if (lowest.size > count) lowest.pop()
+      yield name
     }
-    const first = Array.from({ length: lowest.size }, () => lowest.pop() as string).reverse()
-    yield* first
-    if (first.length === count) yield* [...names].filter((name) => name > (first.at(-1) as string)).sort()
   }
 
   #find(folder: string, name: string): Znode | undefined {

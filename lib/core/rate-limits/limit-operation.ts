@@ -12,6 +12,7 @@ import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import type { EvaluationContext } from '../tree/evaluate.ts'
 import { failure } from '../tree/failure.ts'
 import type { ErrorResult } from '../tree/operation.ts'
+import { isSpent } from '../tree/overdraft.ts'
 import { isNodeName } from '../tree/path.ts'
 import { isShared } from '../tree/shared-acl.ts'
 import { fullUntil, isCarried, ownList, withOwnList } from './key-periods.ts'
@@ -32,6 +33,9 @@ import {
   without,
   withoutFirst,
 } from './permit-list.ts'
+
+/** Once the reserve is spent, a list grows only to this many expiry times. Its earliest permits then count for longer. */
+const endsIfSpent = 8
 
 type Request = DecisionRequest<'limit'>
 type ItemAnswer = DecisionAnswer<'limit'>['items'][number]
@@ -155,7 +159,9 @@ export class LimitOperation {
     let free = limit - countOf(own) - (carried === undefined ? 0 : countOf(carried))
     const granted = uses === 0 || !hasRoom ? 0 : Math.max(0, Math.min(calls, Math.floor(free / uses)))
     if (granted > 0) {
+      const ends = Math.max(endsIfSpent, (own.length - firstAt) / 2)
       own = withMore(own, this.#endOfGrant(own), granted * uses)
+      if (isSpent(this.#context.stamp)) own = bounded(own, ends)
       const others = this.#isLevel5
         ? withCarriedList(live, perMs, carried && bounded(carried))
         : live.filter((list) => !isCarried(list))

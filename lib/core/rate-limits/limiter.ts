@@ -5,7 +5,7 @@
 import { CoordError } from '../../base/errors.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { DecisionAnswer, DecisionRecord, DecisionRequest } from '../tree/decisions.ts'
-import type { Decider, EvaluationContext } from '../tree/evaluate.ts'
+import type { Decider, EvaluationContext, Footprint } from '../tree/evaluate.ts'
 import type { ErrorResult } from '../tree/operation.ts'
 import { beginItem, rejectsGrowth } from '../tree/pressure.ts'
 import { KeyTable } from './key-table.ts'
@@ -22,9 +22,9 @@ export class RateLimiter implements Decider<'limit'> {
   readonly #keys = new KeyTable()
   #serial = 0
 
-  /** The number of keys of all limits. */
-  get keyCount(): number {
-    return this.#keys.size
+  get footprint(): Footprint {
+    const { size, limitCount, bytes } = this.#keys
+    return { heap: 420 * size + 700 * limitCount + bytes, disk: bytes }
   }
 
   get isEmpty(): boolean {

@@ -106,11 +106,11 @@ export function merged(known: PermitList, pairs: PermitPairs | undefined): Permi
 }
 
 /**
- * Shortens a permit list to `endsMax` entries by merging the earliest entries. Merged permits take the latest of their
+ * Shortens a permit list to `ends` entries by merging the earliest entries. Merged permits take the latest of their
  * expiry times, so no permit expires early.
  */
-export function bounded(list: PermitList): PermitList {
-  const keptFrom = list.length - 2 * endsMax
+export function bounded(list: PermitList, ends: number = endsMax): PermitList {
+  const keptFrom = list.length - 2 * Math.min(ends, endsMax)
   if (keptFrom <= firstAt) return list
   const count = Math.min(Number.MAX_SAFE_INTEGER, countOf(list.slice(0, keptFrom + 2)))
   return [serialOf(list), periodOf(list), list[keptFrom] as number, count, ...list.slice(keptFrom + 2)]

@@ -1,6 +1,9 @@
 /** The rules of the budgets (pressure.ts) that clients use too. They are part of the log format. */
 import type { MultiOperation } from './operation.ts'
 
+/** A full budget accepts a value of up to this size in place of another, or as a step's result. */
+export const smallValueBytes = 512
+
 /** The size from which a queue is long. */
 export const backlog = { bytes: 0x10_0000, bytesPerNode: 512 } as const
 
@@ -14,4 +17,10 @@ export function continuesWork({ ifHeld, operations }: MultiOperation): boolean {
       return item.mode.startsWith('ephemeral') || (ifHeld !== undefined && item.parents !== true)
     return item.type !== 'setData' || ifHeld !== undefined
   })
+}
+
+/** Whether a recipe's transaction ends the work that it is fenced by, as a task's result or a finished item does. */
+export function endsWork({ ifHeld, operations }: MultiOperation): boolean {
+  const last = operations.findLast(({ path }) => path === ifHeld?.path)
+  return last?.type === 'delete' && last.isOfRecipe === true
 }

@@ -58,6 +58,8 @@ export class LeafStore {
   readonly #acls = new Map<Address, Acl>()
   /** The number of leaves. */
   count = 0
+  /** The size of the leaves' fields, without their names and data. */
+  fieldBytes = 0
   #unnamed = 0
 
   /** The number of ACLs and names that stay on the heap. */
@@ -83,6 +85,7 @@ export class LeafStore {
     for (let index = 0; index < kept.length; index += 1)
       bytes.view.setUint8(start + packed.length + index, kept.charCodeAt(index))
     if (acl !== undefined) this.#acls.set(address, acl)
+    this.fieldBytes += packed.length - this.dataLengthAt(address)
     return address
   }
 
@@ -95,6 +98,7 @@ export class LeafStore {
     bytes.set(source.subarray(packedStart, packedEnd), start)
     const shift = start + length - nameStart
     for (let index = nameStart; index < pathEnd; index += 1) bytes.view.setUint8(index + shift, source[index] as number)
+    this.fieldBytes += length - this.dataLengthAt(address)
     return address
   }
 
@@ -214,6 +218,7 @@ export class LeafStore {
     const block = this.#blockAt(address)
     const { size, bytes } = block
     const slot = address & slotMask
+    this.fieldBytes -= bytes.view.getUint16(startOf(address, size) + slotHead.length) - this.dataLengthAt(address)
     if (block.taken === block.slots) size.open.push(block)
     bytes.view.setUint32(slot * size.slotBytes, block.free)
     block.free = slot + 1

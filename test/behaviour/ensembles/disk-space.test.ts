@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { GuardedStorage } from '../../../adapters/storage-shared/guarded-storage.ts'
-import { joinEnsemble } from '../../../lib/index.ts'
+import { digestId, joinEnsemble } from '../../../lib/index.ts'
 import type { LogRecord, StorageChange } from '../../../lib/ports/storage.ts'
 import { sleep } from '../../../lib/system/sleep.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
@@ -165,6 +165,33 @@ describe('a shortage of disk space @slow', () => {
       // Only the jobs that are running at the first rejection may run again.
       assert.ok(runs <= count + Math.min(count, capacity), `${runs} runs`)
     })
+
+  const aclOf = (length: number) => [
+    { scheme: 'ip', id: '10.0.0.1', permissions: 'r' },
+    ...Array.from({ length }, (_, n) => ({ scheme: 'digest', id: digestId(`app${n}`, 'pw'), permissions: 'cdrwa' })),
+  ]
+
+  it('keeps room for the checkpoint of a protected queue, and rejects an ACL that would multiply it', async () => {
+    const peak = simulateVolumes(8 * MiB)
+    await using ensemble = await TestEnsemble.create({ size: 1, durable: true, valueEncoding: 'json' })
+    const [coord] = ensemble.coords
+    await ensemble.until(coord.addAuth('digest', 'app0:pw'))
+    await ensemble.until(coord.create('/shop', undefined, { acl: aclOf(1) }))
+    const mails = coord.namespace('/shop').jobs('mails')
+    const submit = () => ensemble.until(Promise.all(Array.from({ length: 500 }, () => mails.submit(1))))
+    for (let round = 0; round < 4; round += 1) await submit()
+    await assert.rejects(ensemble.until(coord.setAcl('/shop', aclOf(100))), { code: 'COORD_QUOTA_EXCEEDED' })
+    await ensemble.until(coord.setAcl('/shop', aclOf(15)))
+    await ensemble.until(coord.create('/state', 'x'.repeat(20_000)))
+    await assert.rejects(
+      async () => {
+        for (;;) await submit()
+      },
+      { code: 'COORD_QUOTA_EXCEEDED' },
+    )
+    for (let n = 0; n < 400; n += 1) await ensemble.until(coord.setData('/state', `${n % 10}`.repeat(20_000)))
+    assert.ok(peak.bytes <= 8 * MiB, `${peak.bytes} bytes`)
+  })
 
   it('stops handlers that grow without limit at the end of the reserve', async () => {
     setFreeBytes([4 * MiB])

@@ -25,8 +25,8 @@ export interface LimitsRecord {
 
 /**
  * The size from which a group without a size limit rejects jobs that have an order key. One dead letter would otherwise
- * let its successors fill the queue or the memory. Without a group, the limit applies to each key. The lower count
- * keeps the last tenth of a queue from several such groups.
+ * let its successors fill the queue or the memory. Without a group, the limit applies to each key. At feature level
+ * 12, the lower count keeps the last tenth of a queue from several such groups.
  */
 export const orderedBacklogMax: Readonly<Record<'count' | 'countIfCrowded' | 'bytes', number>> = {
   count: 10_000,

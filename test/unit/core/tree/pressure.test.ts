@@ -14,7 +14,7 @@ describe('the thresholds of rejections', () => {
 
   it('let a value keep its size, or grow to 512 bytes', () => {
     const rejects = (dataLength: number, bytes: number): boolean =>
-      rejectsOverwrite(under(true), { dataLength } as Znode, bytes)
+      rejectsOverwrite(under(true), { path: '/a', node: { dataLength } as Znode }, bytes)
     assert.deepEqual(
       [rejects(0, 512), rejects(0, 513), rejects(900, 900), rejects(900, 901)],
       [false, true, false, true],

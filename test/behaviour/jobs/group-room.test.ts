@@ -1,0 +1,122 @@
+/** How the groups of a queue share its places, and when a job waits for one. */
+import assert from 'node:assert/strict'
+import type { GroupEntry } from '../../../lib/core/jobs/index-reads.ts'
+import { type JobRun, setWarningHandler } from '../../../lib/index.ts'
+import type { Member } from '../../../lib/runtime/member.ts'
+import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
+
+const times = <T>(length: number, make: (index: number) => T) => Promise.all(Array.from({ length }, (_, n) => make(n)))
+
+describe('the room of a job group', () => {
+  let ensemble: TestEnsemble<1, unknown>
+  const jobs = (name: string) => ensemble.coords[0].jobs<number>(name)
+
+  beforeEach(async () => {
+    setWarningHandler(() => {})
+    ensemble = await TestEnsemble.create<1, unknown>({ size: 1, valueEncoding: 'json' })
+  })
+  afterEach(async () => {
+    await ensemble[Symbol.asyncDispose]()
+    setWarningHandler(undefined)
+  })
+
+  const adders: Record<string, (n: number, run: JobRun) => Promise<unknown>> = {
+    submit: (n: number) => jobs('hooks').submit(n, { group: 'acme', orderKey: 'all' }),
+    'run.child': (n: number, run: JobRun) => run.child(`${n}`, jobs('hooks'), n, { group: 'acme' }),
+  }
+  for (const [name, add] of Object.entries(adders))
+    it(`lets ${name} in a job wait while the group drains`, async () => {
+      const delivered: number[] = []
+      await ensemble.until(jobs('hooks').setLimits({ sizeMaxPerGroup: 3 }))
+      await ensemble.until(jobs('hooks').work((n) => ensemble.sleep(200).then(() => void delivered.push(n))))
+      const work = async (_: unknown, run: JobRun) => void (await times(20, (n) => add(n, run)))
+      await ensemble.until(jobs('imports').work(work, { attempts: 1 }))
+      await ensemble.until((await ensemble.until(jobs('imports').submit(0))).result(), 60_000)
+      await ensemble.advance(5000)
+      assert.deepEqual(
+        delivered.toSorted((a, b) => a - b),
+        await times(20, (n) => n),
+      )
+    })
+
+  it('rejects at once behind a dead letter or a pause, and after five minutes of a standstill', async () => {
+    const hooks = jobs('hooks')
+    await ensemble.until(hooks.setLimits({ sizeMaxPerGroup: 2 }))
+    await ensemble.until(hooks.group('paused').pause())
+    const worker = await ensemble.until(hooks.work(() => Promise.reject(new Error('status 500')), { attempts: 1 }))
+    worker.on('failed', () => {})
+    const submit = (group: string) =>
+      hooks.submit(0, { group, orderKey: 'all', ...(group === 'idle' && { delayMs: 1e9 }) })
+    const rejected: string[] = []
+    await ensemble.until(
+      jobs('events').work(async () => {
+        for (const group of ['broken', 'paused', 'idle'])
+          for (let n = 0; n < 4; n += 1) await submit(group).catch((error) => rejected.push(error.group))
+      }),
+    )
+    await ensemble.until(jobs('events').submit(0))
+    await ensemble.advance(5000)
+    assert.deepEqual(rejected, ['broken', 'broken', 'paused', 'paused'])
+    await ensemble.advance(310_000)
+    assert.deepEqual(rejected.slice(4), ['idle', 'idle'])
+  })
+
+  it('applies the size limit to a replacement that changes its group', async () => {
+    const hooks = jobs('hooks')
+    const save = (id: string, group: string) => ensemble.until(hooks.submit(0, { id, group, replace: true }))
+    await ensemble.until(hooks.setLimits({ sizeMaxPerGroup: 1 }))
+    await save('a', 'north')
+    await save('b', 'south')
+    await save('a', 'north')
+    await assert.rejects(save('b', 'north'), { code: 'COORD_QUOTA_EXCEEDED', group: 'north' })
+  })
+
+  it('keeps the last tenth of a queue for small groups, whatever their dead letters @slow', async () => {
+    const hooks = jobs('hooks')
+    const submit = (count: number, group: string) =>
+      ensemble.until(
+        times(count, () =>
+          hooks.submit(0, { group }).then(
+            () => 1,
+            () => 0,
+          ),
+        ),
+      )
+    const worker = await ensemble.until(
+      hooks.work(() => Promise.reject(new Error('no')), { attempts: 1, capacity: 250 }),
+    )
+    worker.on('failed', () => {})
+    await submit(1000, 'shop')
+    await ensemble.advance(5000)
+    await ensemble.until(worker.close())
+    let accepted = 0
+    for (let round = 0; round < 91; round += 1) accepted += (await submit(1000, 'newsletter')).filter(Boolean).length
+    assert.equal(accepted, 90_000)
+    assert.equal((await submit(1000, 'shop')).filter(Boolean).length, 910)
+  })
+
+  it('lists a page of groups, or of the jobs of one, without visiting the others', async () => {
+    const hooks = jobs('hooks')
+    const nameOf = (n: number) => `g${String(n).padStart(4, '0')}`
+    await ensemble.until(times(2000, (n) => hooks.submit(0, { group: nameOf(2 * n) })))
+    await ensemble.until(times(2000, (n) => hooks.submit(0, { group: 'large', id: nameOf(n) })))
+    const read = (view: 'groups' | 'items', names: string[]) => {
+      const { tree, deciders, clockMs } = (ensemble.members()[0] as Member).state
+      const request = { type: 'getJobIndex', path: '/jobs/hooks', view, names, after: nameOf(10), limit: 3 } as const
+      return deciders.jobs.read(tree, clockMs, request, () => true)
+    }
+    read('groups', [])
+    read('items', ['large'])
+    await ensemble.until(hooks.group(nameOf(11)).pause())
+    await ensemble.until(hooks.group(nameOf(12)).pause())
+    await ensemble.until(hooks.submit(0, { group: nameOf(13) }))
+    await ensemble.until(hooks.job(nameOf(12)).cancel())
+    const [groups, items] = [read('groups', []), read('items', ['large'])]
+    assert.deepEqual(
+      groups.page?.entries.map((entry) => (entry as GroupEntry).name),
+      [11, 12, 13].map(nameOf),
+    )
+    assert.deepEqual(items.page?.entries, [11, 13, 14].map(nameOf))
+    assert.ok(groups.visited + items.visited < 30, `${groups.visited} and ${items.visited} names`)
+  })
+})
