@@ -14,8 +14,8 @@ import { Neighbour } from './program.ts'
 
 const page = 'docs/guides/fencing-tokens.md'
 const [, column] = /Add the column `(.*?)`/.exec(textOf(page)) ?? []
-const [imports, update] = snippetOf(page, 'Protecting an SQL table').split('\n\n')
-const otherUpdate = `const { set, where } = sqlGuard(lock)\n${snippetOf(page, 'Protecting an SQL table', 1)}`
+const [imports, withQuery = ''] = snippetOf(page, 'Protecting an SQL table').split('\n\n')
+const withPrepare = `${withQuery.split('\n')[0]}\n${snippetOf(page, 'Protecting an SQL table', 1)}`
 const readOf = (index: number): string => snippetOf(page, 'Reading a stored token', index)
 
 describe('fencing tokens in SQL', () => {
@@ -25,42 +25,57 @@ describe('fencing tokens in SQL', () => {
   })
   after(() => rmSync(folder, { recursive: true }))
 
-  /** `open` defines `db` and `execute`. `write` returns the number of affected rows, and `read` defines `largest`. */
-  function check(open: string, write: string, read: string): void {
+  /**
+   * Runs a deposit by a holder that stalls, and one by its successor, with their statements in every order. `open`
+   * defines `db` and `execute`, `affected` is the number of rows that `deposit` has updated, and `read` defines `largest`.
+   */
+  function check(open: string, deposit: string, affected: string, read: string): void {
+    const steps = deposit.replaceAll(/^.*\bdb\./gm, 'yield\n$&')
     const program = `
-      import { joinEnsemble } from 'embedded-coord'
+      import { createTestEnsemble } from 'embedded-coord/testing'
       ${imports}
       ${open}
       await execute('CREATE TABLE account (id INT, balance INT, ${column})')
-      await execute('INSERT INTO account (id) VALUES (1)')
-      const [id, balance, coord, rounds] = [1, 10, await joinEnsemble(), []]
-      async function write(lock) { ${write} }
-      for (let round = 0; round < 2; round++) {
-        // Shared locks have successive tokens while both are held, like a stalled holder and its successor.
-        const former = await coord.lock('/ledger', { shared: true })
-        const current = await coord.lock('/ledger', { shared: true })
-        const counts = [await write(former), await write(current), await write(former), await write(current)]
+      await execute('INSERT INTO account (id, balance) VALUES (1, 0)')
+      const [id, ensemble, outcomes] = [1, await createTestEnsemble({ size: 3 }), new Set()]
+      const [a, b] = ensemble.coords
+      async function* deposit(lock, amount) { ${steps}\n return amount * ${affected} }
+      const orders = [...Array(64).keys()].map((n) => [...n.toString(2).padStart(6, '0')])
+      for (const order of orders.filter((bits) => bits.filter(Number).length === 3)) {
+        await execute('UPDATE account SET balance = 0')
+        const former = await ensemble.until(a.lock('/ledger'))
+        const deposits = [deposit(former, 100)]
+        await deposits[0].next()
+        ensemble.pause(a, 20_000)
+        const current = await ensemble.until(b.lock('/ledger'))
+        await deposits[deposits.push(deposit(current, 1)) - 1].next()
+        let accepted = 0
+        for (const holder of order) accepted += (await deposits[holder].next()).value ?? 0
+        const [{ balance }] = await execute('SELECT balance FROM account')
         ${read}
-        rounds.push({ counts, isExact: largest === current.token })
+        outcomes.add(\`accepted \${accepted}, stored \${balance}, exact \${largest === current.token}\`)
+        await ensemble.until(Promise.all([former.release(), current.release(), ensemble.sleep(25_000)]))
       }
-      console.log(JSON.stringify(rounds))
+      console.log(JSON.stringify([...outcomes].sort()))
       process.exit()`
     const node = newestBinary('node-24')
     const output = execFileSync(node, ['--input-type=module'], { cwd: folder, input: program, timeout: 120_000 })
-    const expected = { counts: [1, 1, 0, 1], isExact: true }
-    assert.deepEqual(JSON.parse(output.toString()), [expected, expected])
+    assert.deepEqual(JSON.parse(output.toString()), [
+      'accepted 1, stored 1, exact true',
+      'accepted 101, stored 101, exact true',
+    ])
   }
 
-  it('reject a late write and are read exactly with pg', async function () {
+  it('lose no deposit beside a stalled holder, and are read exactly with pg', async function () {
     requireStore(this, 'postgres')
     await using server = await PostgresServer.create()
     const open = `import pg from 'pg'
       const db = new pg.Pool({ connectionString: '${server.url()}' })
-      const execute = (sql) => db.query(sql)`
-    check(open, `${update}return rowCount`, readOf(0))
+      const execute = (sql) => db.query(sql).then(({ rows }) => rows)`
+    check(open, withQuery, 'rowCount', readOf(0))
   })
 
-  it('reject a late write and are read exactly with mysql2', async function () {
+  it('lose no deposit beside a stalled holder, and are read exactly with mysql2', async function () {
     requireProgram(this, 'mariadbd', 'mariadb-server-core')
     const [port = 0] = await freePorts(1)
     const settings = `[mysqld]\ndatadir=FOLDER\nsocket=FOLDER/socket\nbind-address=127.0.0.1\nport=${port}\nskip-grant-tables`
@@ -74,14 +89,15 @@ describe('fencing tokens in SQL', () => {
       await (await mysql.createConnection('mysql://test@127.0.0.1:${port}')).query('CREATE DATABASE bank')
       const uri = 'mysql://test@127.0.0.1:${port}/bank'
       const db = await mysql.createConnection(uri)
-      const execute = (sql) => db.query(sql)`
-    check(open, `${otherUpdate}return (await db.query(sql, [balance, id]))[0].affectedRows`, readOf(1))
+      const execute = (sql) => db.query(sql).then(([rows]) => rows)`
+    const deposit = withQuery.replaceAll(/\$\d/g, '?').replaceAll(/\{ (rows|rowCount) \}/g, '[$1]')
+    check(open, deposit, 'rowCount.affectedRows', readOf(1))
   })
 
-  it('reject a late write and are read exactly with node:sqlite', () => {
+  it('lose no deposit beside a stalled holder, and are read exactly with node:sqlite', () => {
     const open = `import { DatabaseSync } from 'node:sqlite'
       const db = new DatabaseSync(':memory:')
-      const execute = (sql) => db.exec(sql)`
-    check(open, `${otherUpdate}return db.prepare(sql).run(balance, id).changes`, readOf(2))
+      const execute = (sql) => db.prepare(sql).all()`
+    check(open, withPrepare, 'changes', readOf(2))
   })
 })

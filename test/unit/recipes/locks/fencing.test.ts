@@ -12,7 +12,13 @@ const lost = {
 
 describe('fencing helpers', () => {
   it('sqlGuard builds the SET and WHERE clauses for a fencing token', () => {
-    assert.deepEqual(sqlGuard(held), { set: 'fence = 42', where: 'fence <= 42', token: '42' })
+    const { stamp, ...fragments } = sqlGuard(held)
+    assert.equal(
+      stamp('jobs', 'id = ? OR id = ?'),
+      'UPDATE jobs SET fence = 42 WHERE (id = ? OR id = ?) AND fence <= 42',
+    )
+    assert.throws(() => stamp('jobs', undefined as never), /needs a table and a condition/)
+    assert.deepEqual(fragments, { set: 'fence = 42', where: 'fence <= 42', token: '42' })
     assert.equal(sqlGuard(held, 'jobs.token').where, 'jobs.token <= 42')
     assert.throws(() => sqlGuard(held, 'x; drop table jobs'), TypeError)
     assert.throws(() => sqlGuard(lost), { code: 'COORD_LOCK_LOST' })
