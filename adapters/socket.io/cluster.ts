@@ -271,7 +271,7 @@ export class Cluster {
   #listen(): Promise<readonly Subscription[]> {
     const { topic, group } = this.settings
     const { signal } = this.#stopping
-    const onGap = (): void => this.#onGap('this server was disconnected from the ensemble for too long or fell behind')
+    const onGap = (): void => this.#onGap('this server was disconnected for too long, fell behind or lacked permission')
     this.#listening ??= [
       this.#open(() => topic.subscribe((batch, { offset }) => this.#onBatch(batch, offset), { onGap, signal })),
       this.#open(() => group.watch({ signal })).then((view) => this.#requests.follow(view)),

@@ -81,6 +81,19 @@ export class WatchTable {
     return this.#listOf(kind).has(session, path)
   }
 
+  pathsOf(kind: WatchKind, session: SessionId): Iterable<string> {
+    return this.#listOf(kind).pathsOf(session)
+  }
+
+  /** Returns the path of a persistent watch of the session that reports the changes of this node. */
+  persistentOver(session: SessionId, path: string): string | undefined {
+    if (this.#persistent.has(session, path)) return path
+    if (!this.#recursiveOf(path).has(session)) return undefined
+    let above = path
+    while (!this.#recursive.has(session, above)) above = parentOf(above)
+    return above
+  }
+
   /** Removes a watch, and returns whether it existed. */
   remove(kind: WatchKind, session: SessionId, path: string): boolean {
     return this.#listOf(kind).remove(session, path)
@@ -280,6 +293,10 @@ class WatchList {
 
   paths(): Iterable<string> {
     return this.#byPath.keys()
+  }
+
+  pathsOf(session: SessionId): Iterable<string> {
+    return this.#bySession.get(session) ?? []
   }
 
   *entries(): Generator<readonly [session: SessionId, path: string], void, undefined> {

@@ -451,6 +451,10 @@ describe('the copies of a configuration @slow', () => {
     await cache.set('second')
     await owner.setAcl('/db', CREATOR_ALL_ACL)
     await guest.sync()
+    await owner.setAcl('/db', OPEN_ACL)
+    await cache.rollOut('third', { percent: 0 })
+    await owner.setAcl('/db', CREATOR_ALL_ACL)
+    await guest.sync()
     const events: string[] = []
     const stream = guest.watch('/db/.history', { recursive: true, includeData: true })
     const reading = codeOf(
@@ -458,10 +462,6 @@ describe('the copies of a configuration @slow', () => {
         for await (const event of stream) if ('path' in event) events.push(event.path)
       })(),
     )
-    await owner.setAcl('/db', OPEN_ACL)
-    await cache.rollOut('third', { percent: 0 })
-    await owner.setAcl('/db', CREATOR_ALL_ACL)
-    await guest.sync()
     const [revision, { session }] = ['/db/.history/r-0000000001', guest.recipeContext()]
     const get = { action: actions.get, name: 'r-0000000001', ttlMs: 0, value: undefined, expected: undefined }
     const reads = [

@@ -1,0 +1,102 @@
+/**
+ * A session gets no events for nodes that it may not read, so its streams and persistent watches report a gap when it
+ * gains access. The gap does not tell how many changes were hidden, or when.
+ */
+import { type Zxid, zxidZero } from '../../base/zxid.ts'
+import { type Acl, areSame, type Identity, isPermitted } from '../../core/tree/acl.ts'
+import type { DataTree } from '../../core/tree/data-tree.ts'
+import { markOf } from '../../core/tree/inherited-acl.ts'
+import type { WriteRequest } from '../../core/tree/operation.ts'
+
+export interface AclChange {
+  readonly zxid: Zxid
+  readonly path: string
+  readonly before: Acl
+  readonly after: Acl
+}
+
+/** What a stream or a persistent watch covers. */
+export interface Watched {
+  readonly path: string
+  readonly recursive: boolean
+}
+
+/** The number of ACL changes across which a stream or watch can resume. */
+const aclChangesMax = 1000
+/** The number of paths with hidden changes that a stream or session remembers. */
+const hiddenPathsMax = 100
+
+/** The recent changes of ACLs that may have let someone read. Every member records them, so they outlast a failover. */
+export class AclChanges {
+  readonly #recent: AclChange[] = []
+  #forgottenThrough: Zxid = zxidZero
+  #applying: Omit<AclChange, 'after'> | undefined
+
+  beforeWrite(tree: DataTree, zxid: Zxid, { operation }: WriteRequest): void {
+    if (operation.type !== 'setAcl') return
+    const before = tree.find(operation.path)?.acl
+    if (before !== undefined) this.#applying = { zxid, path: operation.path, before }
+  }
+
+  /** Returns the change that the entry has made, if any. */
+  onApplied(tree: DataTree): AclChange | undefined {
+    const applying = this.#applying
+    if (applying === undefined) return undefined
+    this.#applying = undefined
+    const node = tree.find(applying.path)
+    if (node === undefined || areSame(applying.before, node.acl)) return undefined
+    const change = { ...applying, after: node.acl }
+    if (this.#recent.push(change) > aclChangesMax) this.#forgottenThrough = (this.#recent.shift() as AclChange).zxid
+    return change
+  }
+
+  /** Whether a change after `zxid` may have opened one of the watched nodes to these identities. */
+  hasOpened(tree: DataTree, zxid: Zxid, identities: readonly Identity[], watched: readonly Watched[]): boolean {
+    if (zxid < this.#forgottenThrough) return watched.length > 0
+    return this.#recent
+      .slice(this.#recent.findLastIndex((change) => change.zxid <= zxid) + 1)
+      .some((change) => admits(change, identities) && watched.some((one) => reaches(tree, change.path, one)))
+  }
+}
+
+/** Whether the change lets these identities read more. Whoever may create below a node may read a recipe's nodes there. */
+export function admits({ before, after }: AclChange, identities: readonly Identity[]): boolean {
+  if (isPermitted(before, 'r', identities)) return false
+  return (
+    isPermitted(after, 'r', identities) ||
+    (isPermitted(after, 'c', identities) && !isPermitted(before, 'c', identities))
+  )
+}
+
+const isBelow = (path: string, above: string): boolean => above === '/' || path.startsWith(`${above}/`)
+
+const covers = ({ path, recursive }: Watched, node: string): boolean =>
+  node === path || (recursive && isBelow(node, path))
+
+/** Whether the ACL of the node at `path` applies to a watched node, which may inherit it. */
+export function reaches(tree: DataTree, path: string, watched: Watched): boolean {
+  if (covers(watched, path)) return true
+  if (!isBelow(watched.path, path)) return false
+  const nearest = tree.findNearest(watched.path)
+  return nearest.path === path || nearest.node.acl === undefined || markOf(nearest.node.acl) !== undefined
+}
+
+/** The nodes whose events were withheld. They can also become readable through a new identity, or by being recreated. */
+export class HiddenNodes {
+  readonly #acls = new Map<string, Acl>()
+  #hasOverflowed = false
+
+  add(path: string, acl: Acl): void {
+    if (this.#acls.size < hiddenPathsMax || this.#acls.has(path)) this.#acls.set(path, acl)
+    else this.#hasOverflowed = true
+  }
+
+  has(path: string): boolean {
+    return this.#acls.has(path)
+  }
+
+  /** Whether these identities may be able to read one of the nodes. */
+  isAnyReadableBy(identities: readonly Identity[]): boolean {
+    return this.#hasOverflowed || [...this.#acls.values()].some((acl) => isPermitted(acl, 'r', identities))
+  }
+}
