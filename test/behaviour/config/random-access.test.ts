@@ -42,6 +42,8 @@ describe('the copies of a configuration with changing ACLs', () => {
           readers.set(key, names)
           await coord.setAcl(`/c/${key}`, aclOf(names))
         } else if (action === 'rollOut') {
+          const sorted = (names: readonly string[] = []) => names.toSorted().join()
+          if (sorted(copies.get('/c/.rollout')?.keys) !== sorted(Object.keys(values))) await tree.cancelRollOut()
           await tree.rollOut(values, { percent: 0 })
           note('/c/.rollout', Object.keys(values))
         } else {

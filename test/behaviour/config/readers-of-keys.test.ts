@@ -98,7 +98,7 @@ describe('a reader of the keys of a configuration', () => {
   })
 
   for (const options of [{}, { acl: [owner] }])
-    it(`drops a rollout that is replaced by one that it may not read, ${'acl' in options ? 'with' : 'without'} acl`, async () => {
+    it(`drops a rollout that is followed by one that it may not read, ${'acl' in options ? 'with' : 'without'} acl`, async () => {
       await using ensemble = await createTestEnsemble({ size: 2, valueEncoding: 'json' })
       const [publisher, reader] = ensemble.coords as [Coord<unknown>, Coord<unknown>]
       const scenario = async () => {
@@ -110,7 +110,9 @@ describe('a reader of the keys of a configuration', () => {
         await reader.sync()
         const canary = await reader.cache('/c')
         assert.equal(canary.value, 2)
-        await (await publisher.treeCache('/c', options)).rollOut({ a: 2 }, everyone)
+        const tree = await publisher.treeCache('/c', options)
+        await tree.cancelRollOut()
+        await tree.rollOut({ a: 2 }, everyone)
         return canary
       }
       const canary = await ensemble.until(scenario())
