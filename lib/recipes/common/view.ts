@@ -51,7 +51,7 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
 
   /** @internal Waits for a quorum, loads the initial state and resolves with this view. Closes the view on failure. */
   async start(call: string, options: WaitOptions): Promise<this> {
-    this.#disown = this.context.own(this, this.source.path)
+    this.#disown = this.context.own(this, this.subject)
     try {
       await waitWithin(this.context, call, options, (signal) => this.begin(signal))
       return this
@@ -74,6 +74,11 @@ export abstract class View<E extends Record<keyof E, unknown[]>, V = unknown>
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** @internal What the view stands for. Many open views with one subject are probably a leak. */
+  protected get subject(): string {
+    return this.source.path
   }
 
   protected get isClosed(): boolean {

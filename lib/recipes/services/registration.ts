@@ -45,6 +45,7 @@ export class Registration implements AsyncDisposable {
   /** The registering process, which is shown in the operator tools. */
   readonly #owner: ProcessRecord
   #description: ServiceDescription & Partial<ServiceUrl>
+  readonly #disown: () => void
   #draining = false
 
   constructor(context: RecipeContext, path: string, description: ServiceDescription) {
@@ -57,11 +58,15 @@ export class Registration implements AsyncDisposable {
       merge: (data, before) => withDrains(data, { ...drainsIn(before), application: drainsIn(data).application }),
       revert: (accepted, isReported) => this.#revert(accepted, isReported),
     })
+    this.#disown = context.own(this, path)
   }
 
   /** @internal */
   start(signal: AbortSignal | undefined): Promise<void> {
-    return this.#presence.start(signal)
+    return this.#presence.start(signal).catch((error: unknown) => {
+      this.#disown()
+      throw error
+    })
   }
 
   /**
@@ -112,6 +117,7 @@ export class Registration implements AsyncDisposable {
   /** Deregisters the instance. Without a quorum, resolves within `requestTimeoutMs`. Idempotent. */
   close(...ignored: []): Promise<void> {
     if (hasOptions(ignored)) return Promise.reject(noOptionsError('registration.close'))
+    this.#disown()
     return this.#presence.close()
   }
 

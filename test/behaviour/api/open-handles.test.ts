@@ -86,6 +86,8 @@ describe('handle leak detection', () => {
         .topic(`/${name}`)
         .subscribe(() => {}),
     GroupView: (client, name) => client.namespace(`/${name}`).group('/staff').watch(),
+    GroupMembership: (client, name) => client.group('/online').join(undefined, { name: `user-${name}` }),
+    Registration: (client, name) => client.services.register(`api-${name}`, { address: 'host', port: 1 }),
   }
   for (const [kind, open] of Object.entries(openers))
     it(`accepts a ${kind} per customer, but not one per request @slow`, async () => {
