@@ -128,6 +128,16 @@ describe('a broken worker of partitions @slow', () => {
         assert.ok(fleet.counts.interrupted <= 3, `${fleet.counts.interrupted} healthy runs were interrupted`)
       })
 
+  it('attracts no more partitions if they also fail on two other broken workers', async () => {
+    await using fleet = await createFleet()
+    for (let count = 0; count < 3; count += 1) await fleet.start()
+    await fleet.partition(24)
+    for (let count = 0; count < 3; count += 1) await fleet.start(broken)
+    await fleet.ensemble.advance(240_000)
+    assert.equal(fleet.counts.running, 24)
+    assert.ok(fleet.counts.interrupted <= 20, `${fleet.counts.interrupted} healthy runs were interrupted`)
+  })
+
   it('stops no partition for good while the masters change', async () => {
     await using fleet = await createFleet()
     const healthy = [await fleet.start(), await fleet.start(), await fleet.start()]
@@ -173,6 +183,19 @@ describe('a bad partition @slow', () => {
     await fleet.ensemble.advance(1000)
     assert.deepEqual([newcomer.tasks.length >= 2, fleet.counts.running], [true, 11])
   })
+
+  for (const first of [1, 2])
+    it(`pushes no working partitions off the ${first} workers on which many began to fail`, async () => {
+      await using fleet = await createFleet({}, (shard) => shard < 10)
+      const workers = [await fleet.start(), ...(first > 1 ? [await fleet.start()] : [])]
+      await fleet.partition(30)
+      while (workers.length < 4) workers.push(await fleet.ensemble.advance(5000).then(() => fleet.start()))
+      await fleet.ensemble.advance(600_000)
+      assert.deepEqual(
+        workers.map((worker) => shardsOf(worker).filter((shard) => shard >= 10).length),
+        [5, 5, 5, 5],
+      )
+    })
 
   it('leaves its slot to a partition that waits', async () => {
     await using fleet = await createFleet({}, (shard) => shard === 0)

@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import {
-  type AssignableTask,
-  type AssignableWorker,
-  AssignmentTable,
-  type Move,
-  type PolicyName,
-  policyNames,
-} from '../../../../lib/recipes/workers/assignment.ts'
+import { AssignmentTable, type Move } from '../../../../lib/recipes/workers/assignment.ts'
+import { type PolicyName, policyNames } from '../../../../lib/recipes/workers/assignment-policy.ts'
+import type { AssignableTask, AssignableWorker } from '../../../../lib/recipes/workers/worker-load.ts'
 
 const worker = (id: string, capacity = Number.POSITIVE_INFINITY): AssignableWorker => ({ id, name: id, capacity })
 const tasks = (count: number, at?: string): AssignableTask[] =>
