@@ -278,6 +278,13 @@ describe('a watch stream', () => {
     assert.deepEqual(await take(ensemble, watch, 3), ['created /p', 'created /p/secret/below = "y"', 'synced'])
     await coord.setData('/p/secret', 'z')
     await coord.setAcl('/p/secret', only('cdrwa'))
+    assert.deepEqual(await take(ensemble, watch, 5), [
+      'gap',
+      'created /p',
+      'created /p/secret = "z"',
+      'created /p/secret/below = "y"',
+      'synced',
+    ])
     await coord.setData('/p/secret', 'now')
     assert.equal(await next(ensemble, watch), 'changed /p/secret = "now"')
     await coord.setAcl('/p/secret', only('cdwa'))

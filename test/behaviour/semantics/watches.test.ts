@@ -239,14 +239,14 @@ describe('watches', () => {
     await coord.setAcl('/n', only('cdrwa'))
     await coord.setData('/n', 'y')
     await coord.create('/n/d')
-    assert.deepEqual(heard.take(), ['P changed /n', 'P children /n'])
+    assert.deepEqual(heard.take(), ['P gap /n', 'P changed /n', 'P children /n'])
     // A deletion event is checked against the node's last ACL.
     await coord.addWatch('/secret', 'persistent', heard.by('S'))
     await coord.delete('/secret')
     assert.deepEqual(heard.take(), [])
     await coord.create('/secret')
     await coord.delete('/secret')
-    assert.deepEqual(heard.take(), ['S created /secret', 'S deleted /secret'])
+    assert.deepEqual(heard.take(), ['P gap /n', 'S gap /secret', 'S created /secret', 'S deleted /secret'])
   })
 
   test('WA-7: an event carries its zxid and precedes any reply that reflects the change, including the writer’s reply', async ({
