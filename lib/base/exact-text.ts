@@ -2,7 +2,7 @@
 import { shown } from './foreign-text.ts'
 
 /** A variable is often only a part of a path, so whitespace counts at the ends of each segment. */
-const slip = /\p{Cc}|(?:^|[/\\])\s|\s(?:$|[/\\])/u
+const slip = /\p{Cc}|(?:^|\/)\s|\s(?:$|\/)/u
 
 /**
  * Throws a `TypeError` if `value` has a control character or surrounding whitespace. Trimming it would hide the data that

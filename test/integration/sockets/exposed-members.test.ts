@@ -85,7 +85,7 @@ describe('a member that other machines can reach', () => {
     for (const isProxied of [false, true])
       test(`replaces the secret ${current} member by member${isProxied ? ', behind proxies' : ''}`, async (world) => {
         const ports = await freePorts(3)
-        const peers = await Promise.all(ports.map((port) => (isProxied ? proxyTo(world, port) : addressAt(port))))
+        const peers = await Promise.all(ports.map(async (port) => (isProxied ? proxyTo(world, port) : addressAt(port))))
         const places = ports.map((port, index) => ({
           listen: { port },
           advertise: peers[index],

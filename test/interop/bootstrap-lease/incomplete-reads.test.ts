@@ -14,9 +14,8 @@ it('the PostgreSQL adapters reject a read that row-level security or a standby m
       await lease.replace(undefined, 'record', signal)
       await archive.put('a', Uint8Array.of(7), signal)
     }
-    await use([() => lease.read(signal), () => archive.list(signal), () => archive.get('a', signal)], write).finally(
-      () => pool.end(),
-    )
+    await using _ = { [Symbol.asyncDispose]: () => pool.end() }
+    await use([() => lease.read(signal), () => archive.list(signal), () => archive.get('a', signal)], write)
   }
   const tables = ['coord_bootstrap_leases', 'coord_archive_objects']
 
