@@ -96,6 +96,7 @@ steps_of() {
     sim-workloads)
       simulated env SEEDS=20 npm run test:simulation -- --esm --jobs 1 simulation/remote/ simulation/swarm/ mixed-recipes/
       simulated env SEEDS=100 npm run test:simulation -- --esm --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
+      simulated env SEEDS=30 npm run test:simulation -- --esm --jobs 1 simulation/entities/
       simulated env SEEDS=4 npm run test:simulation -- --esm --jobs 1 simulation/session-order/
       simulated env SEEDS=300 npm run test:simulation -- --esm simulation/walk/
       simulated $in_process --jobs 1 --seeded
