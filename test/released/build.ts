@@ -7,6 +7,7 @@ import { brotliDecompressSync } from 'node:zlib'
 import type { connect } from '../../adapters/clients/client.ts'
 import type * as clients from '../../adapters/clients/index.ts'
 import type { FileStorage } from '../../adapters/storage-file/index.ts'
+import type * as zooKeeper from '../../adapters/zookeeper/index.ts'
 import type { JoinOptions, joinEnsemble } from '../../lib/index.ts'
 import type * as recipes from '../../lib/recipes/index.ts'
 import type * as testing from '../../lib/testing/index.ts'
@@ -127,6 +128,10 @@ export async function releasedTesting(release: string): Promise<typeof testing> 
 
 export async function releasedRecipes(release: string): Promise<typeof recipes> {
   return (await load(release, ['lib/recipes/index.js'])) as typeof recipes
+}
+
+export async function releasedZooKeeper(release: string): Promise<typeof zooKeeper> {
+  return (await load(release, ['adapters/zookeeper/index.js'])) as typeof zooKeeper
 }
 
 export interface Output {

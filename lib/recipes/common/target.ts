@@ -2,10 +2,12 @@
  * Types and helpers for the first argument (`target`) of the standalone recipe functions, which is a client or a
  * session.
  */
+import { canDecide } from '../../api/feature-level.ts'
 import { checkOptions, namesOf } from '../../api/options/checks.ts'
 import type { RecipeAcl } from '../../api/options/recipe-acl.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { Session } from '../../api/session.ts'
+import { CoordError } from '../../base/errors.ts'
 
 /** A `Client`, `Coord` or `Session` with values of type `V`, on which a recipe operates. */
 export type RecipeTarget<V> = Pick<Session<V>, 'getData' | 'setData'>
@@ -40,6 +42,15 @@ export function contextOf<V = unknown>(
   const context = recipeContext.call(target, options)
   contexts.set(target, context as RecipeContext)
   return context
+}
+
+/** Rejects a ZooKeeper client from a copy of the package that supplies no backends. Its workers would get no jobs. */
+export function requireBackend(context: RecipeContext, recipe: string): void {
+  if ('backends' in context || canDecide(context.session)) return
+  throw new CoordError(
+    'COORD_UNIMPLEMENTED',
+    `${recipe}() needs a client from connectZooKeeper of release 0.15.0 or later: upgrade the copy of the package that connects, or call client.${recipe}()`,
+  )
 }
 
 /** Returns a target on which every recipe uses `context`, for the recipes that another recipe is built from. */

@@ -1,7 +1,9 @@
 /** This release's recipe functions on a coord of an earlier release, as in a monorepo that upgrades in steps. */
 import assert from 'node:assert/strict'
-import { jobs, services, singleton, topic, withLock } from '../../../lib/recipes/index.ts'
-import { lastRelease, releasedTesting, releasesSince } from '../../released/build.ts'
+import { serveZooKeeper } from '../../../adapters/zookeeper/index.ts'
+import { joinEnsemble } from '../../../lib/index.ts'
+import { jobs, rateLimit, services, singleton, topic, withLock } from '../../../lib/recipes/index.ts'
+import { lastRelease, releasedTesting, releasedZooKeeper, releasesSince } from '../../released/build.ts'
 
 describe('the recipe functions on a coord of an earlier release @slow', () => {
   for (const release of releasesSince('0.14.0'))
@@ -20,6 +22,16 @@ describe('the recipe functions on a coord of an earlier release @slow', () => {
       assert.equal((await ensemble.until(services(coord).watch('api'))).instances.length, 1)
       await ensemble.until(coord.close())
     })
+
+  it('reject a ZooKeeper client of 0.14.0 at once if they need a backend', async () => {
+    await using coord = await joinEnsemble()
+    await using gateway = await serveZooKeeper(coord, { port: 0 })
+    await using client = await (await releasedZooKeeper('0.14.0')).connectZooKeeper(`127.0.0.1:${gateway.port}`)
+    const outdated = { code: 'COORD_UNIMPLEMENTED', message: /connectZooKeeper of release 0\.15\.0/ }
+    assert.throws(() => jobs(client, 'mails'), outdated)
+    assert.throws(() => rateLimit(client, 'api', { limit: 1, perMs: 1000 }), outdated)
+    assert.equal(await withLock(client, '/lock', () => 'done'), 'done')
+  })
 
   it('deliver more messages than one pull allows', async () => {
     const { createTestEnsemble } = await releasedTesting(lastRelease)
