@@ -16,6 +16,7 @@ import {
 } from '../../../lib/core/jobs/records/records.ts'
 import { keyIn } from '../../../lib/core/jobs/records/step-records.ts'
 import { dataBytesMax } from '../../../lib/core/tree/request-limits.ts'
+import type { Znode } from '../../../lib/core/tree/znode.ts'
 import type { NodeContent } from '../../../lib/recipes/common/nodes.ts'
 import { below } from '../../../lib/recipes/common/paths.ts'
 import { isSameData } from '../copy-tree.ts'
@@ -57,6 +58,7 @@ interface TargetJob extends OrderedJob {
 export class JobComparison {
   readonly #queue: ComparedQueue
   #earlierOutcomes: Promise<ReadonlyMap<string, readonly string[]>> | undefined
+  #deadLetters: ReadonlyMap<string, readonly string[]> | undefined
   #overtaken: Promise<ReadonlySet<string>> | undefined
 
   constructor(queue: ComparedQueue) {
@@ -75,14 +77,44 @@ export class JobComparison {
     return (await this.#overtaken).has(place)
   }
 
+  /** Whether the job at a place of the target is one of the backup's, which may have been retried since. */
+  async isInBackup(place: string): Promise<boolean> {
+    const { from, root } = this.#queue
+    if (from.tree.find(below(root, place)) !== undefined) return true
+    return this.#keyInBackup(place, (await this.#read(place))?.data) !== undefined
+  }
+
+  /** Returns the key that a job of the target has in the backup, if it is there. */
+  #keyInBackup(place: string, data: Uint8Array | undefined): string | undefined {
+    const { from, root } = this.#queue
+    this.#deadLetters ??= this.#listDeadLetters()
+    const id = idAt(place, data)
+    for (const other of [`items/${id}`, ...(this.#deadLetters.get(id) ?? [])]) {
+      const node = from.tree.find(below(root, other))
+      if (node !== undefined && isSameJob(node, data)) return keyIn(node.data)
+    }
+    return undefined
+  }
+
+  /** Returns the places of the backup's dead letters, by id. */
+  #listDeadLetters(): ReadonlyMap<string, readonly string[]> {
+    const { from, root } = this.#queue
+    const byId = new Map<string, readonly string[]>()
+    for (const name of from.tree.find(below(root, 'failed'))?.childNames() ?? []) {
+      const place = `failed/${name}`
+      const id = idAt(place, from.node(below(root, place)).data)
+      byId.set(id, [...(byId.get(id) ?? []), place])
+    }
+    return byId
+  }
+
   /** Returns the records of the target's nodes that show what has become of a job. */
   async #successorsOf(place: string): Promise<readonly Readonly<Record<string, unknown>>[]> {
     const { from, root } = this.#queue
-    const [folder, name = ''] = place.split('/')
-    const { data, czxid } = from.node(below(root, place))
-    const key = keyIn(data)
-    const id = folder === 'failed' ? originalNameOf(name, key) : name
-    const ownCzxid = endedCzxidIn(recordIn(data, dataBytesMax)) ?? `${czxid}`
+    const [, name = ''] = place.split('/')
+    const node = from.node(below(root, place))
+    const key = keyIn(node.data)
+    const id = idAt(place, node.data)
     this.#earlierOutcomes ??= this.#listEarlierOutcomes()
     const namesakes = jobFolders.map((other) => `${other}/${name}`)
     const places = new Set([
@@ -94,10 +126,7 @@ export class JobComparison {
     const read = async (other: string): Promise<Readonly<Record<string, unknown>>[]> => {
       const there = await this.#readChanged(other)
       if (there === undefined) return []
-      const record = recordIn(there.data, dataBytesMax)
-      // A retry with a new value changes the key.
-      const isSameJob = (key !== '' && keyIn(there.data) === key) || retryOfIn(record).includes(ownCzxid)
-      return isSameJob || namesakes.includes(other) ? [record] : []
+      return isSameJob(node, there.data) || namesakes.includes(other) ? [recordIn(there.data, dataBytesMax)] : []
     }
     return (await Promise.all([...places].map(read))).flat()
   }
@@ -184,12 +213,28 @@ export class JobComparison {
       const read = async (place: string): Promise<TargetJob | undefined> => {
         const node = await this.#read(place)
         const job = node && orderedJobOf(place, node.data, node.stat.czxid)
-        return job && { ...job, hasStarted: job.czxid === 0n || node.stat.numChildren > 0 }
+        if (node === undefined || job === undefined) return undefined
+        const key = this.#keyInBackup(place, node.data) ?? job.key
+        return { ...job, key, hasStarted: job.czxid === 0n || node.stat.numChildren > 0 }
       }
       for await (const job of readAhead(places, nodesAtOnce, read)) if (job !== undefined) jobs.push(job)
     }
     return jobs
   }
+}
+
+function idAt(place: string, data: Uint8Array | undefined): string {
+  const [folder, name = ''] = place.split('/')
+  return folder === 'failed' ? originalNameOf(name, keyIn(data)) : name
+}
+
+/** Whether the target's `data` belongs to a job of the backup that has the same id. */
+function isSameJob(job: Pick<Znode, 'data' | 'czxid'>, data: Uint8Array | undefined): boolean {
+  const key = keyIn(job.data)
+  if (key !== '' && keyIn(data) === key) return true
+  // A retry with a new value changes the key.
+  const czxid = endedCzxidIn(recordIn(job.data, dataBytesMax)) ?? `${job.czxid}`
+  return retryOfIn(recordIn(data, dataBytesMax)).includes(czxid)
 }
 
 function orderedJobOf(place: string, data: Uint8Array | undefined, czxid: bigint): OrderedJob | undefined {

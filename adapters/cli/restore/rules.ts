@@ -105,7 +105,8 @@ export class RestoreRules implements CopyRules {
         return Number(fromJson(there.data)) > Number(fromJson(source.data))
           ? this.#remark('newer', path, 'skip')
           : 'copyIfUnchanged'
-      if (this.#isProgress(path) || hasRole('effect', path, traitsOf(found))) return this.#remark('newer', path, 'skip')
+      if (this.#isProgress(path) || hasRole('effect', path, traitsOf(found, there.data)))
+        return this.#remark('newer', path, 'skip')
       const parent = parentOf(path)
       const isNumbered = !hasRole('keys', parent, from.node(parent)) && isSequential(nameOf(path), from.node(parent))
       if (!deletes && isNumbered && there.stat.czxid !== node.czxid) return this.#reject('renumbered', path)
@@ -138,10 +139,14 @@ export class RestoreRules implements CopyRules {
     if (place !== undefined && this.#isProgress(path)) {
       // Deleting a job that the backup does not have cancels it.
       const [folder, job] = place.names
-      return folder === 'items' && (job === undefined || from.tree.find(`${place.root}/items/${job}`) === undefined)
+      return folder === 'items' && (job === undefined || !(await this.#jobsAt(place.root).isInBackup(`items/${job}`)))
     }
-    const found = await to.getMode(target).catch(ignoring('COORD_NO_NODE'))
-    if (hasRole('idCounter', target, traitsOf(found)) || hasRole('effect', target, traitsOf(found))) return false
+    const [found, content] = await Promise.all([
+      to.getMode(target).catch(ignoring('COORD_NO_NODE')),
+      to.getData(target).catch(ignoring('COORD_NO_NODE')),
+    ])
+    const traits = traitsOf(found, content?.data)
+    if (hasRole('idCounter', target, traits) || hasRole('effect', target, traits)) return false
     return found?.mode !== 'container' || !(await this.#hasWorkers(parentOf(target)))
   }
 
@@ -175,7 +180,8 @@ export class RestoreRules implements CopyRules {
   }
 }
 
-const traitsOf = (found: NodeModeInfo | undefined): NodeTraits => ({
+const traitsOf = (found: NodeModeInfo | undefined, data: Uint8Array | undefined): NodeTraits => ({
+  data,
   ttlMs: found?.ttlMs,
   numChildren: found?.stat.numChildren ?? 0,
 })

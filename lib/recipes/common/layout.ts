@@ -59,6 +59,7 @@ export interface UnitLayout {
 }
 
 export interface NodeTraits {
+  readonly data: Uint8Array | undefined
   /** Undefined unless the node has a TTL. */
   readonly ttlMs: number | undefined
   readonly numChildren: number

@@ -22,11 +22,15 @@ import { type JobsOverview, jobsAt } from './overview.ts'
 
 const ownNames = Object.values(jobsPathsOf('/')).map(nameOf).filter(Boolean)
 
+const lineEnd = 10
+
 const job: Evidence = {
   isNode: async (nodes, path) => {
     try {
       const data = await nodes.dataOf(path)
-      return isUniqueName(startOptionsOf(data).key) || endedCzxidIn(recordIn(data)) !== undefined
+      // An application's JSON may have a `key` too, but no line end follows it.
+      const isSubmitted = isUniqueName(startOptionsOf(data).key) && data?.includes(lineEnd) === true
+      return isSubmitted || endedCzxidIn(recordIn(data)) !== undefined
     } catch (error) {
       // A session may count jobs that it may not read.
       if (hasCode(error, 'COORD_NO_AUTH')) return await isRecipeFolder(nodes, parentOf(path))

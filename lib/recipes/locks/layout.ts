@@ -29,9 +29,12 @@ export const runOnceLayout: UnlistedLayout = {
   roleOf: (path) => (/\/once\/[^/]+\/done$/.test(path) ? 'effect' : undefined),
 }
 
+/** A store can have the name `claims` too. */
+const isClaimPath = (path: string): boolean => /(?<!\/key-value)\/claims\/[^/]+$/.test(path)
+
 export const claimLayout: UnlistedLayout = {
   root: undefined,
   listing: undefined,
   unit: undefined,
-  roleOf: (path, { ttlMs }) => (ttlMs !== undefined && /\/claims\/[^/]+$/.test(path) ? 'effect' : undefined),
+  roleOf: (path, { ttlMs }) => (ttlMs !== undefined && isClaimPath(path) ? 'effect' : undefined),
 }

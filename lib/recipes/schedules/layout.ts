@@ -20,5 +20,5 @@ export const scheduleLayout: ListedLayout<ScheduleOverview> = {
   },
   listing: { noun: 'schedule', summarize: scheduleOverview },
   unit: { recordsProgress: true, leftOut: [], versioned: [], userFolders: [] },
-  roleOf: (path) => (isRecordPath(path) ? 'effect' : undefined),
+  roleOf: (path, { data }) => (isRecordPath(path) && scheduleIn(data) !== undefined ? 'effect' : undefined),
 }

@@ -10,19 +10,24 @@ import {
   isRecipeFolder,
   type NodeReader,
 } from '../common/node-reader.ts'
-import { below, isUniqueName, nameOf, parentOf } from '../common/paths.ts'
+import { isUniqueName, nameOf, parentOf } from '../common/paths.ts'
+import { closedIdle } from './inboxes.ts'
 import { type WorkersOverview, workersOverview } from './overview.ts'
 import { isKeyed, pathsOf } from './workers-tree.ts'
 
 const ownNames = Object.values(pathsOf('/')).map(nameOf).filter(Boolean)
 
-/** The inbox of a worker, which outlives the last worker. Job queues have the same inboxes. */
+/**
+ * The inbox of a worker, which outlives its registration. Job queues have the same inboxes. A restore leaves them out,
+ * and applications have inboxes too, so they are evidence only beside a folder that holds nothing but registrations.
+ */
 export const inboxEvidence: Evidence = {
   isName: isUniqueName,
   isNode: async (nodes, path) => {
-    const { inbox, workers } = pathsOf(parentOf(parentOf(path)))
-    if (await isEphemeralAt(nodes, below(workers, nameOf(path)))) return true
-    return (await isRecipeFolder(nodes, inbox)) || (await nodes.modeOf(workers)) !== undefined
+    const { workers } = pathsOf(parentOf(parentOf(path)))
+    const [own, folder] = await Promise.all([nodes.modeOf(path), nodes.modeOf(workers)])
+    if (own?.mode !== 'persistent' || own.stat.dataLength > closedIdle.length || folder === undefined) return false
+    return folder.stat.numChildren === 0 || holds(nodes, workers, { isName: isUniqueName, isNode: isEphemeralAt })
   },
 }
 

@@ -70,6 +70,7 @@ const recipes: Record<WorkKind, { path: string; states: Record<string, Arrange> 
     path: '/jobs/x',
     states: {
       'a waiting item': (coord) => coord.queue('/jobs/x').put(1),
+      'an item that has a key': (coord) => coord.queue('/jobs/x').put({ key: hex }),
       'an item with a priority': (coord) => coord.priorityQueue('/jobs/x').put(1, { priority: 3 }),
       'only a delayed item': (coord) => coord.queue('/jobs/x').put(1, { delayMs: 3_600_000 }),
       'a taken item': async (coord) => {
@@ -145,6 +146,12 @@ const ownNodes: Record<string, Arrange> = {
     '/app/jobs/c/steps/1',
   ),
   'tasks and inbox': plant('/app/ann/tasks/t-1', '/app/ann/tasks/k-1', `/app/ann/inbox/${hex}`, '/app/db/partition'),
+  'records that have a key': (coord) => coord.create('/app/jobs/export/items/1', { key: hex }, { parents: true }),
+  'a protected inbox': async (coord) => {
+    await plant(`/app/ann/inbox/${hex}`, `/app/bob/inbox/${hex}/body`)(coord)
+    for (const user of ['ann', 'bob']) await coord.setAcl(`/app/${user}/inbox`, acl)
+  },
+  'an inbox beside workers': plant(`/app/inbox/${hex}/body`, '/app/workers/ann'),
   'a node below services': plant(`/app/services/billing/${hex}`),
   entities: plant('/app/model/entities/user', '/app/model/tasks/k-95'),
   'a history': plant('/app/shell/.history', '/app/web/.rollout'),
@@ -207,6 +214,30 @@ describe('the layouts of recipes', () => {
       assert.deepEqual(await recognized(coord), [])
     })
 
+  it('recognize the queues in a folder named inbox', async () => {
+    await using coord = await start()
+    await coord.queue(`/app/inbox/${hex}`).put(1)
+    assert.deepEqual(await recognized(coord), [`queue /app/inbox/${hex}`])
+  })
+
+  it("let a restore rewind an application's nodes that have the paths of a schedule and a claim", async () => {
+    await using coord = await start()
+    const [monday, tuesday] = ['/app/schedule/monday/record', '/app/schedule/tuesday/record']
+    const claims = coord.keyValue('claims')
+    await Promise.all([plant(monday)(coord), claims.set('ann', 'open', { ttlMs: 3_600_000 })])
+    await coord.exportSnapshot(folder.at('backup'))
+    await Promise.all([coord.setData(monday, 'wrong'), claims.set('ann', 'wrong', { ttlMs: 3_600_000 })])
+    await plant(tuesday)(coord)
+    await (await startSchedule(coord))[Symbol.asyncDispose]()
+    const said = await runCli(['import', folder.at('backup'), '/', '--delete'], { COORD_PEERS: coord.member.address })
+    assert.equal(said.code, 0, said.text)
+    assert.deepEqual(
+      [(await coord.getData(monday)).data, await claims.get('ann'), await coord.exists(tuesday)],
+      [{ name: 'own' }, 'open', undefined],
+    )
+    assert.deepEqual(await recognized(coord), ['schedule /schedule/x'])
+  })
+
   it('recognize a drained queue whose folders are persistent, as those of 0.1.0 are', async () => {
     await using coord = await start()
     for (const path of ['/x/items', '/x/taken']) await coord.create(path, undefined, { parents: true })
@@ -237,6 +268,7 @@ describe('the layouts of recipes', () => {
       const snapshot = new URL(`../../../released/${release}/ensemble.snapshot.gz`, import.meta.url)
       writeFileSync(folder.at('released'), gunzipSync(readFileSync(snapshot)))
       await using coord = await joinEnsemble({ restoreFrom: folder.at('released'), valueEncoding: 'json' })
+      await coord.addAuth('digest', 'tenant:a password')
       const expected = ['queue /mails', 'queue /urgent', 'workers /tasks']
       for (const [kind, parent] of Object.entries({ jobs: '/jobs', schedule: '/schedule' }))
         for (const name of (await coord.exists(parent)) ? (await coord.getChildren(parent)).children : [])

@@ -160,6 +160,30 @@ describe('import FILE into a job queue that has changed', () => {
       assert.deepEqual(await jobs.list('failed'), [])
     })
 
+  for (const letter of ['a dead letter', 'a dead letter that was set aside'])
+    it(`keeps the retry of ${letter} despite --delete`, async () => {
+      await jobs.submit('1', { id: 'ann' })
+      await failNext('ann')
+      if (letter.endsWith('aside')) await jobs.submit('2', { id: 'ann' }).then(runAll)
+      await jobs.submit('0', { id: 'eve' })
+      await backUp()
+      const [{ id = '' } = {}] = await jobs.list('failed')
+      await jobs.job(id).retry({ value: '3' })
+      await jobs.submit('4', { id: 'bob' })
+      await restore('--delete')
+      assert.equal(await retryAll(), '03')
+    })
+
+  it('restores the end of a key whose dead letter was retried with a new value', async () => {
+    await submit('ab')
+    await failNext('a')
+    await backUp()
+    await jobs.job('a').retry({ value: 'A' })
+    await remove('items/b')
+    await restore()
+    assert.equal(await runAll(), 'Ab')
+  })
+
   it('restores a dead letter that was set aside, although a later job has its id', async () => {
     await jobs.submit('1', { id: 'ann' })
     await failNext('ann')
