@@ -6,7 +6,7 @@ const prime = 0x0100_0193
 
 /** Returns a 32-bit hash: FNV-1a followed by a finalizer, so that a change in the last character affects all bits. */
 export function stableHash(text: string): number {
-  return stableHashesAfter('')(text)
+  return mixed(fnv1a(text))
 }
 
 /** Returns a hash function for strings with a common prefix. The prefix is hashed only once. */

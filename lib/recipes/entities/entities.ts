@@ -90,6 +90,8 @@ function throwUnrepeatable(error: unknown): never {
 
 /** One call of the function `here` of `route`. */
 interface LocalAttempt {
+  readonly key: string
+  readonly partition: string
   hasRun: boolean
 }
 
@@ -173,7 +175,7 @@ export class Entities<E> implements AsyncDisposable {
 
   /**
    * Calls `action` with the entity, loading it if necessary, and resolves with the result. The entity stays loaded until
-   * `action` settles. Calls run concurrently. `leaving` aborts when the entity must be unloaded, and `action` must then
+   * `action` settles. Calls run concurrently. `leaving` aborts when the key must move or is lost, and `action` must then
    * settle soon: after 30 s, the key moves without its `unload`.
    *
    * `signal` and `timeoutMs` limit only the wait for `load`, or for an `unload` in progress.
@@ -187,7 +189,7 @@ export class Entities<E> implements AsyncDisposable {
     options?: WaitOptions,
   ): Promise<T> {
     const attempt = this.#attempt
-    const partition = partitionOfKey(key)
+    const partition = attempt !== undefined && attempt.key === key ? attempt.partition : partitionOfKey(key)
     requireFunction('action', action)
     const deadline = options === undefined ? undefined : this.#deadlineOf('use', options)
     for (;;) {
@@ -198,7 +200,7 @@ export class Entities<E> implements AsyncDisposable {
         resident.calls += 1
         if (attempt !== undefined) attempt.hasRun = true
         try {
-          return await action(resident.entity as E, resident.leaving.signal)
+          return await action(resident.entity as E, resident.signalFor(action))
         } catch (error) {
           throwUnrepeatable(error)
         } finally {
@@ -232,7 +234,7 @@ export class Entities<E> implements AsyncDisposable {
     for (;;) {
       const share = this.#residents.shareOf(partition)
       if (share !== undefined) {
-        const attempt = { hasRun: false }
+        const attempt = { key, partition, hasRun: false }
         try {
           return await this.#callHere(here, attempt)
         } catch (error) {

@@ -10,7 +10,7 @@ import type { RecipeContext } from '../../api/recipe-context.ts'
 import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
 import type { Timer } from '../../ports/clock.ts'
-import { abortNow, liftListenerLimit, whenAborted } from '../../system/aborts.ts'
+import { liftListenerLimit, whenAborted } from '../../system/aborts.ts'
 import { inContext } from '../../system/ambient.ts'
 import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
 import { backOff } from '../common/waiting.ts'
@@ -33,8 +33,7 @@ export interface Share<E> {
 export class Resident<E> {
   readonly key: string
   readonly share: Share<E>
-  /** Each entity has its own signal, so that forgotten listeners are freed with it. */
-  readonly leaving: AbortController = new AbortController()
+  #leaving: AbortController | undefined
   state: 'loading' | 'loaded' | 'unloading' = 'loading'
   entity: E | undefined
   /** Counts the calls in progress, and `load`. */
@@ -50,7 +49,23 @@ export class Resident<E> {
   constructor(key: string, share: Share<E>) {
     this.key = key
     this.share = share
-    liftListenerLimit(this.leaving.signal)
+  }
+
+  /**
+   * Returns a signal that aborts when the key must move. The entity's own signal frees forgotten listeners with the
+   * entity, but is its greatest cost in time and memory. An action that declares no parameter for it gets the partition's.
+   */
+  signalFor(action: { readonly length: number }): AbortSignal {
+    if (action.length < 2) return this.share.run.signal
+    if (this.#leaving === undefined) {
+      this.#leaving = new AbortController()
+      liftListenerLimit(this.#leaving.signal)
+    }
+    return this.#leaving.signal
+  }
+
+  abort(): void {
+    this.#leaving?.abort(this.share.run.signal.reason)
   }
 }
 
@@ -103,13 +118,16 @@ export class Residents<E> {
         if (this.#shares.size === 0) this.#setTimer(undefined)
         // After a loss, running calls must learn of it before another process takes over.
         if (!run.isHandingOver)
-          for (const { calls, leaving } of share.residents.values()) if (calls > 0) abortNow(leaving)
+          for (const resident of share.residents.values()) if (resident.calls > 0) resident.abort()
         // The clock of a crashed member of a test ensemble has stopped, so that member makes no last save.
         clock.defer(resolve)
       }),
     )
     const unloading: Promise<void>[] = []
-    await inSlices(clock, share.residents.values(), (resident) => unloading.push(this.#unload(resident)))
+    await inSlices(clock, share.residents.values(), (resident) => {
+      resident.abort()
+      unloading.push(this.#unload(resident))
+    })
     await Promise.all(unloading)
   }
 
@@ -199,7 +217,6 @@ export class Residents<E> {
   async #unloadOnce(resident: Resident<E>): Promise<void> {
     const { key, share } = resident
     resident.state = 'unloading'
-    abortNow(resident.leaving)
     if (resident.calls > 0) {
       await new Promise<void>((resolve) => {
         resident.onQuiet = resolve

@@ -28,13 +28,13 @@ describe('loading and unloading entities @slow', () => {
     const { ensemble, saved } = fleet
     const rooms = await fleet.start(fleet.coords[0], { idleMs: 1000 })
     void rooms.use('busy', () => ensemble.sleep(5000))
-    const leaving = await rooms.use('idle', (_, leaving) => leaving)
+    await fleet.visit(rooms, 'idle')
     await fleet.visit(rooms, 'used again')
     await ensemble.advance(900)
     await fleet.visit(rooms, 'used again')
     const unloadedAfter = (ms: number) => ensemble.advance(ms).then(() => [...saved.keys()].join())
-    assert.deepEqual([await unloadedAfter(90), leaving.aborted], ['', false])
-    assert.deepEqual([await unloadedAfter(50), leaving.aborted], ['idle', true])
+    assert.equal(await unloadedAfter(90), '')
+    assert.equal(await unloadedAfter(50), 'idle')
     assert.equal(await unloadedAfter(850), 'idle')
     assert.equal(await unloadedAfter(50), 'idle,used again')
     assert.equal(await unloadedAfter(4000), 'idle,used again')
@@ -42,6 +42,19 @@ describe('loading and unloading entities @slow', () => {
     assert.equal(await fleet.visit(rooms, 'used again'), 3)
     await ensemble.advance(1100)
     assert.equal(rooms.loaded.size, 0)
+  })
+
+  test("frees an action's listeners with its entity, and aborts the signal of every action in a move", async (fleet) => {
+    const rooms = await fleet.start(fleet.coords[0], { idleMs: 100 })
+    const named = () => rooms.use('a', (_, leaving) => leaving)
+    const ofUnloaded = await named()
+    await fleet.ensemble.advance(200)
+    const signals = [await named(), await rooms.use('a', (...all) => all[1])]
+    await fleet.ensemble.until(rooms.drain())
+    assert.deepEqual(
+      [ofUnloaded, ...signals].map(({ reason }) => reason?.code),
+      [undefined, 'COORD_LOCK_LOST', 'COORD_LOCK_LOST'],
+    )
   })
 
   test('keeps an entity with an idleMs of Infinity until its key moves', async (fleet) => {

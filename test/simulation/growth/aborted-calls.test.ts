@@ -134,7 +134,9 @@ describe('an interrupted call keeps its promises', () => {
   for (const mode of modes)
     for (const [name, situation] of Object.entries(situations)) {
       test(`@sample ${mode}: ${name}`, mode, situation, (cases) => sample(cases, mode + name))
-      test(`@full ${mode}: ${name}`, mode, situation, (cases) => thin(cases, Number(process.env['STRIDE'] ?? 3)))
+      // The 96 partitions of entities multiply both the steps and the cost of each trial.
+      const stride = Number(process.env['STRIDE'] ?? 3) * (name === 'entities' ? 97 : 1)
+      test(`@full ${mode}: ${name}`, mode, situation, (cases) => thin(cases, stride))
     }
 
   for (const [mode, name, interruption, kind] of regressions)
