@@ -40,7 +40,7 @@ async function measure(label, count, act) {
 }
 
 /** Like a server, it starts a hundred calls in each turn. */
-async function useAll(rooms, count, action = () => {}) {
+async function useAll(rooms, count, action = (room) => room) {
   for (let index = 0; index < count; index += 1) {
     void rooms.use(`room-${index}`, action)
     if (index % 100 === 99) await nextTurn()

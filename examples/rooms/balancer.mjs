@@ -27,4 +27,6 @@ async function balance(client) {
 }
 
 for (const backend of backends) void check(backend)
-createServer(balance).listen(port, '127.0.0.1', () => console.log(`Open http://localhost:${port}/#notes`))
+createServer((client) => void balance(client)).listen(port, '127.0.0.1', () =>
+  console.log(`Open http://localhost:${port}/#notes`),
+)

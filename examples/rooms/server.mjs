@@ -88,7 +88,7 @@ async function answer(request) {
   return [200, 'text/plain; charset=utf-8', await serveRoom(request)]
 }
 
-server.removeAllListeners('request').on('request', async (request, response) => {
+async function respond(request, response) {
   const [status, type = 'text/plain', body] = await answer(request).catch((error) => {
     if (statusOf(error) === 503) console.error(`Cannot serve ${request.url}: ${error.message}`)
     return [statusOf(error)]
@@ -96,7 +96,8 @@ server.removeAllListeners('request').on('request', async (request, response) => 
   // Without this header, a busy keep-alive connection keeps the server open.
   if (stopping.signal.aborted) response.setHeader('connection', 'close')
   response.writeHead(status, { 'content-type': type }).end(body)
-})
+}
+server.removeAllListeners('request').on('request', (request, response) => void respond(request, response))
 
 /** Destroys the socket when the signal aborts. y-websocket then reconnects, and sends the edits that were in flight. */
 const untilClosed = (socket, signal) => finished(addAbortSignal(signal, socket)).catch(() => {})

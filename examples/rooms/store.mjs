@@ -8,11 +8,10 @@ const db = new Database(`${import.meta.dirname}/data/documents.db`)
 db.exec('PRAGMA busy_timeout = 5000')
 db.exec('CREATE TABLE IF NOT EXISTS documents (id TEXT PRIMARY KEY, state BLOB, fence BIGINT NOT NULL DEFAULT 0)')
 
-/** Stores the token before it reads, so that a former owner cannot save after the read. */
+/** Stamps the row before it reads, so that a former owner cannot save after the read. */
 export function read(id, run) {
-  const { set, where } = sqlGuard(run)
   db.prepare('INSERT INTO documents (id) VALUES (?) ON CONFLICT DO NOTHING').run([id])
-  requireRow(db.prepare(`UPDATE documents SET ${set} WHERE id = ? AND ${where}`).run([id]))
+  requireRow(db.prepare(sqlGuard(run).stamp('documents', 'id = ?')).run([id]))
   return db.prepare('SELECT state FROM documents WHERE id = ?').get([id]).state
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Coord } from '../../../lib/index.ts'
 import { type Entities, type EntitiesOptions, type Held, sqlGuard } from '../../../lib/recipes/index.ts'
-import type { TestEnsembleOptions } from '../../../lib/testing/index.ts'
+import type { TestEnsemble, TestEnsembleOptions } from '../../../lib/testing/index.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 
@@ -13,13 +13,26 @@ export interface Room {
 
 export type Rooms = Entities<Room>
 
+export interface Fleet extends AsyncDisposable {
+  readonly ensemble: TestEnsemble<number, unknown>
+  readonly coords: [Coord<unknown>, Coord<unknown>, Coord<unknown>, ...Coord<unknown>[]]
+  readonly warnings: readonly string[]
+  readonly saved: Map<string, number>
+  readonly events: string[]
+  readonly start: (coord: Coord<unknown>, more?: Partial<EntitiesOptions<Room>>) => Promise<Rooms>
+  readonly visit: (rooms: Rooms, key: string) => Promise<number>
+  /** Visits every key, and resolves with the distinct counts. */
+  readonly visitAll: (rooms: Rooms) => Promise<number[]>
+  readonly keyOf: (rooms: Rooms) => string
+}
+
 export const keys = Array.from({ length: 300 }, (_, index) => `room ${index}`)
 export const addressOf = (coord: Coord<unknown>): string => `http://${coord.member.name}.example`
 export const untilAborted = (signal: AbortSignal): Promise<unknown> =>
   new Promise((resolve) => (signal.aborted ? resolve(undefined) : signal.addEventListener('abort', resolve)))
 export const never = (): never => assert.fail('must not be called')
 
-export async function createFleet(options: TestEnsembleOptions<number, 'json'> = {}) {
+export async function createFleet(options: TestEnsembleOptions<number, 'json'> = {}): Promise<Fleet> {
   const ensemble = await createTestEnsemble({ size: 5, valueEncoding: 'json', networkDelayMs: 1, ...options })
   const warnings = capturedWarnings()
   const saved = new Map<string, number>()
@@ -57,13 +70,12 @@ export async function createFleet(options: TestEnsembleOptions<number, 'json'> =
 
   return {
     ensemble,
-    coords: ensemble.coords as [Coord<unknown>, Coord<unknown>, Coord<unknown>, ...Coord<unknown>[]],
+    coords: ensemble.coords as Fleet['coords'],
     warnings: warnings.messages,
     saved,
     events,
     start,
     visit,
-    /** Visits every key, and resolves with the distinct counts. */
     visitAll: async (rooms: Rooms) => [
       ...new Set(await ensemble.until(Promise.all(keys.map((key) => visit(rooms, key))))),
     ],

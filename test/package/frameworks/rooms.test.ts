@@ -31,7 +31,7 @@ describe('the example rooms', () => {
       rmSync(join(folder, 'data', name), { recursive: true, force: true })
     const [port, ...ports] = await freePorts(7)
     const [webPorts, memberPorts] = [ports.slice(0, 3), ports.slice(3)]
-    const env = { PORT: `${port}`, WEB_PORTS: `${webPorts}`, MEMBER_PORTS: `${memberPorts}`, SAVE_MS: `${saveMs}` }
+    const env = { PORT: `${port}`, WEB_PORTS: webPorts.join(), MEMBER_PORTS: memberPorts.join(), SAVE_MS: `${saveMs}` }
     const outputs: (() => string)[] = []
     const children: ChildProcess[] = []
     const run = async (file: string, index = 0) => {
@@ -81,7 +81,7 @@ describe('the example rooms', () => {
       },
     }
     try {
-      await Promise.all([run('balancer.mjs'), ...[0, 1, 2].map(site.start)])
+      await Promise.all([run('balancer.mjs'), ...[0, 1, 2].map((index) => site.start(index))])
       await until('the balancer serves', () => request('/').then(Boolean, () => false))
       return site
     } catch (error) {
@@ -149,7 +149,7 @@ describe('the example rooms', () => {
       await until('every process has its share', async () =>
         (await observer.workers('/rooms').status()).workers.every(({ tasks }) => tasks === 32),
       )
-      const clients = idsOf('open', 24).map(site.connect)
+      const clients = idsOf('open', 24).map((id) => site.connect(id))
       for (const client of clients) client.type('typed;')
       const readAll = () =>
         Promise.all(clients.map(({ id }) => site.request(`/rooms/${id}`, undefined, site.webPorts[1])))
@@ -189,7 +189,7 @@ describe('the example rooms', () => {
     stopped?.kill('SIGCONT')
     await until('its save fails', () => site.output().includes('its last changes may be lost'))
     await Promise.all(site.servers.map((server) => kill(server, 'SIGTERM')))
-    await Promise.all([0, 1, 2].map(site.start))
+    await Promise.all([0, 1, 2].map((index) => site.start(index)))
     assert.deepEqual(
       await Promise.all(ids.map((id) => site.request(`/rooms/${id}`, undefined, site.webPorts[1]))),
       texts,

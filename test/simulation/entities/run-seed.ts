@@ -31,12 +31,14 @@ interface Copy {
   isUnloaded: boolean
 }
 
+type Counts = Record<'confirmed' | 'failed' | 'loads' | 'moves' | 'fenced', number>
+
 const keys = Array.from({ length: 40 }, (_, index) => `document ${index}`)
 const faults = ['crash', 'power loss', 'pause', 'partition'] as const
 const deploys = ['close', 'drain and close'] as const
 
 /** With `hasFaults` false, there are only deploys, so no request may fail. Resolves with counts of what has happened. */
-export async function runSeed(seed: number, hasFaults: boolean, trace?: (line: string) => void) {
+export async function runSeed(seed: number, hasFaults: boolean, trace?: (line: string) => void): Promise<Counts> {
   const random = new Random(seed, 'entities')
   using _warnings = capturedWarnings()
   await using ensemble = await createTestEnsemble({
@@ -142,7 +144,11 @@ export async function runSeed(seed: number, hasFaults: boolean, trace?: (line: s
       // The connection is refused.
       if (to.state === 'down' || to.documents === undefined) throw new CoordError('COORD_NOT_OWNER')
       await wait(to, 2)
-      return await append(to, key, edit).finally(() => wait(from, 30))
+      try {
+        return await append(to, key, edit)
+      } finally {
+        await wait(from, 30)
+      }
     }
     return new Promise<Awaited<ReturnType<typeof append>>>((resolve, reject) => {
       const abort = () => reject(signal.reason)
@@ -166,7 +172,7 @@ export async function runSeed(seed: number, hasFaults: boolean, trace?: (line: s
       const { code } = error as { code?: string }
       // A process that closes without a drain cuts off its own callers.
       if (code === 'COORD_CLOSED' && process.state !== 'up') return false
-      check(hasFaults && code !== 'COORD_NOT_OWNER' && code !== 'ERR_ASSERTION', `edit ${edit} fails: ${error}`)
+      check(hasFaults && code !== 'COORD_NOT_OWNER' && code !== 'ERR_ASSERTION', `edit ${edit} fails: ${String(error)}`)
       counts.failed += 1
       return false
     } finally {
@@ -236,7 +242,7 @@ export async function runSeed(seed: number, hasFaults: boolean, trace?: (line: s
     check(survivors.filter(({ documents }) => documents?.owns(key)).length === 1, `${key} has no single owner`)
   const last = survivors.flatMap((process) => keys.map((key) => request(process, key)))
   check((await ensemble.until(Promise.all(last), 2000)).every(Boolean), 'a key is not served again')
-  await ensemble.until(Promise.all(survivors.map(({ documents }) => documents?.close())))
+  await ensemble.until(Promise.all(survivors.map(({ documents }) => documents?.close() ?? assert.fail())))
   for (const { edit, copy, isSaved } of confirmed) {
     const mayBeLost = !isSaved && !copy.isUnloaded && isExcused(copy)
     check(mayBeLost || rowOf(copy.key).edits.has(edit), `edit ${edit} of ${copy.key} is lost`)

@@ -15,7 +15,7 @@ describe('the command entities', () => {
     const first = await coord.entities('/rooms', { ...entityOptions, address: 'http://ann:secret@a.example' })
     const second = await coord.entities('/rooms', { ...entityOptions, address: 'http://b.example' })
     const shares = async () => (await json<'entities PATH'>('/rooms')).owners.map(({ partitions }) => partitions.length)
-    await until('the shares are even', async () => `${await shares()}` === '48,48')
+    await until('the shares are even', async () => (await shares()).join() === '48,48')
     await (await coord.entities('/carts', entityOptions)).close()
 
     const list = await run()
@@ -36,6 +36,6 @@ describe('the command entities', () => {
     assert.match((await run('/', 'owner', 'a')).error, /there is no kind of entity at \//)
 
     await run('/rooms', 'drain', (await json<'entities PATH'>('/rooms')).owners[0]?.id ?? assert.fail())
-    await until('the keys have moved', async () => `${await shares()}` === '0,96')
+    await until('the keys have moved', async () => (await shares()).join() === '0,96')
   })
 })
