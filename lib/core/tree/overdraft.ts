@@ -100,11 +100,15 @@ export interface Item {
   readonly kind: string
   readonly bytes: number
   readonly isWork: boolean
+  /** What the nodes that come with it may add. That does not make the item a large write. */
+  readonly overhead?: number
 }
 
 /** Evaluates an item, or returns undefined if it is rejected. A kind that the contract does not name is never exempt. */
-export function admitItem<T>(context: OverdraftContext, { kind, bytes, isWork }: Item, apply: () => T): T | undefined {
-  if (context.freesRoom?.includes(kind) !== true) return rejectsOverdraft(context, bytes, isWork) ? undefined : apply()
+export function admitItem<T>(context: OverdraftContext, item: Item, apply: () => T): T | undefined {
+  const { kind, bytes, isWork, overhead = 0 } = item
+  if (context.freesRoom?.includes(kind) !== true)
+    return rejectsOverdraft(context, bytes, isWork, -overhead) ? undefined : apply()
   const resume = exempt(context, true)
   const result = apply()
   resume()

@@ -64,7 +64,8 @@ describe('the repair of a store @slow', () => {
     assert.ok(Math.max(...sizes) < 2.5 * MiB, `a commit has ${Math.max(...sizes)} bytes`)
     assert.deepEqual(atReset, damaged)
     const repaired = new FileStorage(directory)
-    const { checkpoint } = await repaired.open().finally(() => repaired.close())
+    const { checkpoint } = await repaired.open()
+    await repaired.close()
     assert.ok(Buffer.concat(checkpoint?.chunks ?? []).length > 6_000_000)
   })
 

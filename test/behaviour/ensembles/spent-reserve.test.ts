@@ -95,10 +95,10 @@ describe('a spent reserve @slow', () => {
 
   /** Lets imports use up the budget and the reserve. Returns the function that frees the room. */
   async function spend(): Promise<() => Promise<void>> {
-    const imports = coord.jobs('imports')
+    const imports = coord.jobs<number>('imports')
     await ensemble.until(coord.create('/records'))
     await ensemble.until(times(60, (n) => imports.submit(n)))
-    const store = async (n: unknown) => void (await coord.create(`/records/${n}`, 'r'.repeat(120_000)))
+    const store = async (n: number) => void (await coord.create(`/records/${n}`, 'r'.repeat(120_000)))
     const importer = await ensemble.until(imports.work(store))
     await ensemble.advance(5000)
     assert.ok(usedBytes() > memoryBudget + MiB)
@@ -110,7 +110,7 @@ describe('a spent reserve @slow', () => {
 
   for (const [name, [count, prepare]] of Object.entries(leaks))
     it(`stops ${name}, and the same session still drains its queues and takes locks`, async () => {
-      const [jobs, queue] = [coord.jobs('mails'), coord.queue('/items')]
+      const [jobs, queue] = [coord.jobs<number>('mails'), coord.queue('/items')]
       const submitted = await ensemble.until(times(20, (n) => jobs.submit(n)))
       await ensemble.until(times(20, (n) => queue.put(n)))
       const write = await ensemble.until(prepare(coord))
