@@ -44,11 +44,11 @@ const holders: Record<string, (coord: Coord<unknown>, work: Work) => Promise<Sto
     return () => worker.close()
   },
   'a leader that resigns': async (coord, work) => {
-    const singleton = await coord.singleton('work', work)
+    const singleton = coord.singleton('work', work)
     return () => singleton.resign()
   },
   'a leader whose client closes': async (coord, work) => {
-    await coord.singleton('work', work)
+    coord.singleton('work', work)
     return () => coord.close()
   },
   'a firing whose client closes': (coord, work) => {

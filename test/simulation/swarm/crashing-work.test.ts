@@ -86,7 +86,7 @@ async function runSeed(seed: number, kind: 'job' | 'task' | 'partition'): Promis
     if (2 * up.size <= size) late.withoutQuorum += 1
     late.idlePartitions += partitions.filter((name) => !isRunning(name)).length / partitions.length
   }
-  const summary = `seed ${seed}: crashes at ${crashes.map((ms) => Math.round(ms / 1000))} s, ${JSON.stringify(late)}`
+  const summary = `seed ${seed}: crashes at ${crashes.map((ms) => Math.round(ms / 1000)).join()} s, ${JSON.stringify(late)}`
   assert.ok(crashes.length >= 3 && crashes.length <= 12 && submitted.size > 100, summary)
   assert.ok(late.withoutQuorum === 0 && late.idlePartitions < late.seconds / 5, summary)
 }

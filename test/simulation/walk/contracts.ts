@@ -67,7 +67,8 @@ export class ContractCheck {
 
     const audited = contract.audited(path, request, answer)
     check(audited.length > 0, 'is not audited')
-    if (audited.every(({ type }) => type === 'check')) check(changed.length === 0, `is audited as a read: ${changed}`)
+    if (audited.every(({ type }) => type === 'check'))
+      check(changed.length === 0, `is audited as a read: ${changed.join()}`)
     if (answer === undefined) return
 
     const written = contract.written(path, request, answer)
@@ -91,7 +92,7 @@ export class ContractCheck {
       const sources = [...before].filter(
         ([name, { data }]) => data === value && name !== '/' && parentOf(name) === path,
       )
-      if (sources.length > 0) check(revealed.length > 0, `revealed the data of ${sources.map(([name]) => name)}`)
+      if (sources.length > 0) check(revealed.length > 0, `revealed the data of ${sources.map(([name]) => name).join()}`)
     }
   }
 }

@@ -142,7 +142,7 @@ export function jobsBackendCases(open: OpenStage): void {
     test('is the same in a namespace, an opened session and a recipe function', async (stage, [client]) => {
       const shop = client.namespace('/shop')
       const session = await stage.until(shop.openSession())
-      await stage.until(jobs(session, 'mails').work((value) => `sent to ${value}`))
+      await stage.until(jobs(session, 'mails').work((value) => `sent to ${String(value)}`))
       for (const mails of [shop.jobs('mails'), jobs(shop, 'mails'), jobs(session, 'mails')])
         assert.equal(await stage.until((await stage.until(mails.submit('ann'))).result()), 'sent to ann')
     })

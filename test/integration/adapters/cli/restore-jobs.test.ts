@@ -149,7 +149,7 @@ describe('import FILE into a job queue that has changed', () => {
       await jobs.submit('2', { id: 'ann' })
       await runAll()
       await backUp()
-      const [{ id = '' } = {}] = await jobs.list('failed')
+      const { id } = (await jobs.list('failed'))[0] ?? assert.fail('no dead letter')
       await jobs.job(id).retry(progress === 'has a new value' ? { value: '3' } : {})
       if (/done|result/.test(progress)) await runAll()
       if (progress === 'has an earlier result') {
@@ -167,7 +167,7 @@ describe('import FILE into a job queue that has changed', () => {
       if (letter.endsWith('aside')) await jobs.submit('2', { id: 'ann' }).then(runAll)
       await jobs.submit('0', { id: 'eve' })
       await backUp()
-      const [{ id = '' } = {}] = await jobs.list('failed')
+      const { id } = (await jobs.list('failed'))[0] ?? assert.fail('no dead letter')
       await jobs.job(id).retry({ value: '3' })
       await jobs.submit('4', { id: 'bob' })
       await restore('--delete')
