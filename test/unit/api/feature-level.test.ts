@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { zxidZero } from '../../../lib/base/zxid.ts'
-import { featureLevel } from '../../../lib/core/features.ts'
+import { featureLevel, oldestCompatibleLevel } from '../../../lib/core/features.ts'
 import type { SessionItem, SessionState } from '../../../lib/ports/session-link.ts'
 import { Jobs } from '../../../lib/recipes/jobs/jobs.ts'
 import { RateLimit } from '../../../lib/recipes/rate-limits/rate-limit.ts'
@@ -23,7 +23,7 @@ async function turns(): Promise<void> {
 
 describe("a session's negotiated feature level", () => {
   for (const level of [0, featureLevel])
-    it(`is unknown before connecting, and ${level} while connected and during an outage`, async () => {
+    it(`is the oldest compatible one before connecting, and ${level} while connected and during an outage`, async () => {
       const link = { level }
       const { session, deliver } = linkedSession(undefined, link)
       const seen = [session.level]
@@ -34,11 +34,11 @@ describe("a session's negotiated feature level", () => {
       seen.push(session.level)
       deliver(stateItem('suspended'))
       await turns()
-      assert.deepEqual([...seen, session.level], [undefined, level, level])
+      assert.deepEqual([...seen, session.level], [oldestCompatibleLevel, level, level])
     })
 
   for (const name of ['take', 'submit'] as const)
-    it(`must be known before ${name}() sends its request`, async () => {
+    it(`is assumed by an early ${name}(), which has sent its command once the session connects`, async () => {
       const link = { level: 1 }
       const { session, calls, deliver } = linkedSession(undefined, link)
       const context = session.recipeContext()
@@ -48,7 +48,6 @@ describe("a session's negotiated feature level", () => {
           : new Jobs(context, 'mails').submit(new Uint8Array())
       call.catch(() => {})
       await turns()
-      assert.equal(calls.length, 0)
       link.level = featureLevel
       deliver(stateItem('connected'))
       await turns()
