@@ -21,6 +21,7 @@ import { hasLevel5Worker } from '../old-rules/jobs-level-5.ts'
 import type { JobCommandOutcome } from '../tree/decisions.ts'
 import { pathLengthMax } from '../tree/request-limits.ts'
 import type { Znode } from '../tree/znode.ts'
+import { isExemptEntry } from './exempt-steps.ts'
 import type { Folder } from './folder.ts'
 import type { QueueNodes } from './queue-nodes.ts'
 import { recordIn, runIn, toBytes, withValueOf } from './records/records.ts'
@@ -108,6 +109,11 @@ export class StepHistory {
     return this.position < historyNodesMax && !this.#queue.exceedsQuota(2, bytes, this.path)
   }
 
+  /** See `isExemptEntry`. */
+  exempts(data: Uint8Array, token?: bigint): boolean {
+    return isExemptEntry(this.#folder?.node, data.length, token)
+  }
+
   /**
    * Appends an entry to the step history. Returns false if the entry's znode already exists, which can happen only if
    * the history was modified outside the job API.
@@ -172,7 +178,11 @@ export class StepHistory {
   #hasRoomForEvent(name: string): boolean {
     const count = this.#folder?.node.version ?? 0
     if (count < eventsMax) return true
-    if (count >= this.#eventsMax) return false
+    return count < this.#eventsMax && this.awaits(name)
+  }
+
+  /** Whether the job has begun to wait for this event. */
+  awaits(name: string): boolean {
     for (let position = this.position - 1; position >= 0; position -= 1) {
       const entry = this.marker(`${position}`)?.data
       if (entry !== undefined && isWaitFor(name, entry)) return true

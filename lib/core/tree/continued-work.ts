@@ -24,3 +24,21 @@ export function endsWork({ ifHeld, operations }: MultiOperation): boolean {
   const last = operations.findLast(({ path }) => path === ifHeld?.path)
   return last?.type === 'delete' && last.isOfRecipe === true
 }
+
+/** The nodes by which a master, a run, a worker or a schedule acts. It captures the path of the recipe. */
+const actor = /^(.*)\/(?:masters|inbox\/[^/]+|workers|line)\/[^/]+$/
+const ofWorkers = /^\/(?:(?:inbox|workers|failed)\/.+|tasks\/[^/]+\/(?:assigned|report))$/
+
+/**
+ * Whether a transaction only registers a worker, or records the state of existing tasks or of an existing schedule. No task
+ * could end and no partition could move without such writes, and they add only a few nodes per task or worker.
+ */
+export function managesWork({ ifHeld, operations }: MultiOperation): boolean {
+  const by = ifHeld ?? operations.find((one) => one.type === 'create' && one.mode === 'ephemeral')
+  const root = by && actor.exec(by.path)?.[1]
+  if (root === undefined) return false
+  return operations.every(({ type, path }) => {
+    if (type === 'check' || type === 'delete' || (type === 'setData' && path === `${root}/record`)) return true
+    return path.startsWith(root) && ofWorkers.test(path.slice(root.length))
+  })
+}

@@ -180,13 +180,13 @@ describe('a spent reserve @slow', () => {
     const free = await spend()
     const before = usedBytes()
     const work = async (_: unknown, run: JobRun) => {
-      for (let page = 0; page < 70; page += 1) await run.step(`page ${page}`, () => large)
+      for (let page = 0; page < 90; page += 1) await run.step(`page ${page}`, () => large)
       return 'done'
     }
     await ensemble.until(reports.work(work, { attempts: 1 }))
     await ensemble.advance(60_000)
     assert.equal((await ensemble.until(reports.counts())).waiting, 1)
-    assert.ok(usedBytes() < before + 3.3 * MiB)
+    assert.ok(usedBytes() < before + 4.3 * MiB)
     await free()
     assert.equal(await ensemble.until(job.result(), 600_000), 'done')
   })

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { memoryHeld } from '../../../benchmarks/growth/memory.ts'
 import { contractOf } from '../../../lib/core/contracts.ts'
+import { lastSteps } from '../../../lib/core/jobs/exempt-steps.ts'
 import { ReplicatedState } from '../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import { estimateSize } from '../../../lib/core/state/size-estimate.ts'
@@ -79,12 +80,15 @@ function measure(tree: DataTree) {
 }
 
 /** Whether a command has an item that its contract names as work that frees room. */
-function freesRoom(operation: Operation): boolean {
+function freesRoom(operation: Operation, tree: DataTree): boolean {
   if (operation.type !== 'decide') return false
   const { whenFull } = contractOf(operation.request)
   const items = Object.values(operation.request).flatMap((field) => (Array.isArray(field) ? field : []))
-  const kindOf = ({ action, outcome, data }: { action?: string; outcome?: string; data: Uint8Array }) =>
-    outcome === 'record' && data.length <= 512 ? 'shortRecord' : (outcome ?? action ?? '')
+  const hasJobs = (tree.find(`${operation.path}/items`)?.numChildren ?? 0) > 0
+  const kindOf = ({ action, outcome, data }: { action?: string; outcome?: string; data: Uint8Array }) => {
+    if (hasJobs && (action === 'pause' || action === 'limit')) return 'backlogControl'
+    return outcome === 'record' && data.length <= 512 ? 'exemptEntry' : (outcome ?? action ?? '')
+  }
   return typeof whenFull === 'object' && items.some((item) => whenFull.freesRoom.includes(kindOf(item)))
 }
 
@@ -125,16 +129,17 @@ describe('the budgets in a random walk', () => {
       const max = seed % 4 === 3 ? 3000 : 0
       using _overdraft = lowered(overdraftMax, { smallWrite: max, work: max, smallWork: max })
       using _ephemerals = lowered(lastEphemerals, { nodes: 4, turns: 6 })
+      using _steps = lowered(lastSteps, { historyBytes: 0 })
       using _containers = lowered(lastContainers, { unused: 1 })
       const writer = writerOf(seed)
       for (let step = 0; step < 150; step += 1) takeStep(writer, 0.1)
       writer.replicas.pressure = { isFull: true, includesShortQueues: true, budget: 'a budget', reserve: 'spent' }
       writer.observe = (operation) => {
-        const before = measure(writer.tree)
+        const [before, isExempt] = [measure(writer.tree), freesRoom(operation, writer.tree)]
         return () => {
           const after = measure(writer.tree)
           const what = operation.type === 'decide' ? operation.request.of : operation.type
-          if (freesRoom(operation)) return
+          if (isExempt) return
           assert.ok(after.bytes - before.bytes <= max, `${what} has added ${after.bytes - before.bytes} bytes`)
           if (operation.type === 'create')
             assert.ok(after.unusedContainers <= Math.max(1, before.unusedContainers), 'a container was added')

@@ -1,0 +1,159 @@
+/** A member that accepts no further byte still assigns its work, and lets that work finish. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { isBudgetError } from '../../../lib/base/budget-error.ts'
+import { estimateSize } from '../../../lib/core/state/size-estimate.ts'
+import { type Coord, type JobRun, setWarningHandler } from '../../../lib/index.ts'
+import type { Member } from '../../../lib/runtime/member.ts'
+import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
+
+const MiB = 2 ** 20
+const times = <T>(length: number, make: (index: number) => T) => Promise.all(Array.from({ length }, (_, n) => make(n)))
+
+describe('a spent overdraft @slow', () => {
+  let ensemble: TestEnsemble<1, unknown>
+  let coord: Coord<unknown>
+  const usedBytes = () => estimateSize((ensemble.members()[0] as Member).state).memory
+
+  beforeEach(async () => {
+    setWarningHandler(() => {})
+    ensemble = await TestEnsemble.create<1, unknown>({ size: 1, valueEncoding: 'json', memoryBudget: 4 * MiB })
+    coord = ensemble.coords[0]
+  })
+  afterEach(async () => {
+    await ensemble[Symbol.asyncDispose]()
+    setWarningHandler(undefined)
+  })
+
+  /** Lets a job lengthen messages until the budget, the reserve and the overdraft are used up. It then keeps running. */
+  async function spend(): Promise<void> {
+    const topics = await times(20, (n) => coord.topic(`/news/${n}`))
+    await ensemble.until(Promise.all(topics.map((topic) => topic.publish(''))))
+    const lengths = topics.map(() => 0)
+    const spent = new AbortController()
+    const work = async (_: unknown, run: JobRun) => {
+      for (let more = 2 ** 18, n = 0; more >= 1; n = (n + 1) % topics.length) {
+        try {
+          await topics[n]?.publish('x'.repeat((lengths[n] as number) + more))
+          lengths[n] = (lengths[n] as number) + more
+        } catch (error) {
+          assert.ok(isBudgetError(error))
+          more /= 2
+        }
+      }
+      spent.abort()
+      await once(run.signal, 'abort')
+    }
+    await ensemble.until(coord.jobs('news').submit(0))
+    await ensemble.until(Promise.all([once(spent.signal, 'abort'), coord.jobs('news').work(work)]))
+    assert.ok(usedBytes() > 8 * MiB)
+  }
+
+  for (const isLate of [false, true])
+    it(`drains tasks on a worker that starts ${isLate ? 'afterwards' : 'before'}`, async () => {
+      const workers = coord.workers('/thumbnails')
+      const open = new AbortController()
+      const isOpen = once(open.signal, 'abort')
+      const done = new Set()
+      const start = () =>
+        workers.work(async (n, run) => {
+          await isOpen
+          await run.report({ percent: 50 })
+          if (n === 0 && run.attempt === 1) throw new Error('the first attempt fails')
+          done.add(n)
+        })
+      await ensemble.until(times(20, (n) => workers.submit(n)))
+      if (!isLate) await ensemble.until(start())
+      await spend()
+      if (isLate) await ensemble.until(start())
+      open.abort()
+      await ensemble.advance(60_000)
+      assert.equal(done.size, 20)
+    })
+
+  it('moves entities to a process that starts afterwards', async () => {
+    const join = (address: string) => coord.entities('/rooms', { address, load: () => address, unload: () => {} })
+    const first = await ensemble.until(join('http://first'))
+    await ensemble.advance(1000)
+    await spend()
+    const second = await ensemble.until(join('http://second'))
+    await ensemble.until(first.drain())
+    await ensemble.advance(5000)
+    const owners = await ensemble.until(times(20, (n) => second.use(`${n}`, (room) => room)))
+    assert.deepEqual(new Set(owners), new Set(['http://second']))
+  })
+
+  it('runs a schedule', async () => {
+    let runs = 0
+    coord.schedule('cleanup', { everyMs: 60_000 }, () => void runs++)
+    await ensemble.advance(1000)
+    await spend()
+    await ensemble.advance(200_000)
+    assert.ok(runs >= 3, `${runs} runs`)
+  })
+
+  it('lets an operator pause a backlog, and raise its rate', async () => {
+    const mails = coord.jobs('mails')
+    await ensemble.until(mails.setLimits({ rate: { limit: 1, perMs: 3_600_000 } }))
+    const jobs = await ensemble.until(times(5, (n) => mails.submit(n, { group: 'shop' })))
+    await spend()
+    for (const target of [mails, mails.group('shop')]) {
+      await ensemble.until(target.pause())
+      await ensemble.until(target.resume())
+    }
+    await ensemble.until(mails.setLimits({ rate: { limit: 1000, perMs: 3_600_000 } }))
+    await ensemble.until(mails.work(() => {}))
+    await ensemble.until(Promise.all(jobs.map((job) => job.result())))
+    await assert.rejects(ensemble.until(coord.jobs('news').group('idle').pause()), (error) => isBudgetError(error))
+  })
+
+  it('finishes sleeping workflows, and runs each of their steps once', async () => {
+    const campaigns = coord.jobs('campaigns')
+    let sent = 0
+    const work = async (_: unknown, run: JobRun) => {
+      for (const day of [1, 2, 3]) {
+        await run.sleep(`day ${day}`, 20_000)
+        await run.step(`mail ${day}`, () => `${++sent}`.padEnd(2000))
+      }
+    }
+    await ensemble.until(times(20, (n) => campaigns.submit(n)))
+    await ensemble.until(campaigns.work(work))
+    await ensemble.advance(1000)
+    await spend()
+    await ensemble.advance(90_000)
+    assert.deepEqual([(await ensemble.until(campaigns.counts())).waiting, sent], [0, 60])
+  })
+
+  it('accepts the event that a workflow waits for, and no other', async () => {
+    const orders = coord.jobs('orders')
+    const job = await ensemble.until(orders.submit(0))
+    await ensemble.until(orders.work(async (_, run) => typeof (await run.waitFor('paid'))))
+    await ensemble.advance(1000)
+    await spend()
+    await assert.rejects(ensemble.until(job.send('viewed', 1)), (error) => isBudgetError(error))
+    await ensemble.until(job.send('paid', 'r'.repeat(2000)))
+    assert.equal(await ensemble.until(job.result()), 'string')
+  })
+
+  const render = (pages: number) => async (_: unknown, run: JobRun) => {
+    for (let page = 0; page < pages; page += 1) await run.step(`page ${page}`, () => 'p'.repeat(50_000))
+  }
+
+  it('drains workflows that record large steps and never sleep', async () => {
+    const reports = coord.jobs('reports')
+    const jobs = await ensemble.until(times(20, (n) => reports.submit(n)))
+    await spend()
+    await ensemble.until(reports.work(render(8), { capacity: 5 }))
+    await ensemble.until(Promise.all(jobs.map((job) => job.result())))
+  })
+
+  it('starts few workflows whose steps do not fit', async () => {
+    const reports = coord.jobs('reports')
+    await ensemble.until(times(30, (n) => reports.submit(n)))
+    await spend()
+    const before = usedBytes()
+    await ensemble.until(reports.work(render(100), { capacity: 2 }))
+    await ensemble.advance(50_000)
+    assert.ok(usedBytes() < before + 3.5 * MiB, `${usedBytes() - before} more bytes`)
+  })
+})
