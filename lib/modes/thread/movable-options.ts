@@ -39,7 +39,7 @@ export function withExported(options: JoinOptions, exported: unknown, module: st
     if (name in options)
       throw new TypeError(`${name} is both passed to joinEnsemble and exported by ${module}: remove one of them`)
   }
-  return { ...options, ...roundDurations(exported) }
+  return { ...roundDurations(exported), ...options }
 }
 
 /**
