@@ -1,5 +1,6 @@
 /** Checks of a store's path. A process that resolves it differently would start a second, empty ensemble. */
 import { isAbsolute, resolve } from 'node:path'
+import { withoutCredentials } from '../base/errors.ts'
 import { requireExact } from '../base/exact-text.ts'
 import { shown } from '../base/foreign-text.ts'
 
@@ -15,6 +16,9 @@ export function requireExactDirectory(option: string, directory: string): void {
 }
 
 export function requireAbsolute(option: string, directory: string): void {
+  // The messages below would quote the password in a database's URL.
+  if (/^[a-z][a-z\d+.-]+:\/\//i.test(directory))
+    throw new TypeError(`${option} must be an absolute path, not the URL ${shown(withoutCredentials(directory))}`)
   requireExactDirectory(option, directory)
   if (!isAbsolute(directory))
     throw new TypeError(

@@ -17,9 +17,25 @@ describe('an option that selects the data', () => {
       await assert.rejects(joinEnsemble({ [name]: undefined }), { name: 'TypeError', message: new RegExp(`^${name} `) })
     })
 
-  it('rejects an undefined storage that the module of a thread exports', async () => {
-    writeFileSync(folder.at('options.mjs'), 'export default { storage: process.env.NO_SUCH_VARIABLE }')
-    await assert.rejects(joinEnsemble({ thread: pathToFileURL(folder.at('options.mjs')) }), /storage is undefined/)
+  function moduleWith(exported: string): URL {
+    writeFileSync(folder.at('options.mjs'), `export default { ${exported} }`)
+    return pathToFileURL(folder.at('options.mjs'))
+  }
+
+  for (const [exported, message] of Object.entries({
+    'storage: undefined': /storage is undefined/,
+    "storage: 'memory', listen: { port: 0 }, peers: undefined": /peers must be .* not undefined/,
+    "storage: 'memory', listen: { port: 0 }, secret: ''": /secret must be a non-empty string/,
+    "share: '/var/lib/orders'": /share and thread options cannot be combined/,
+    "storge: '/var/lib/orders'": /storge/,
+  }))
+    it(`is checked in the module of a thread that exports ${exported}`, async () => {
+      await assert.rejects(joinEnsemble({ thread: moduleWith(exported) }), message)
+    })
+
+  it('is not replaced by an undefined that the module of a thread exports', async () => {
+    await (await joinEnsemble({ thread: moduleWith('storage: undefined'), storage: folder.at('store') })).close()
+    assert.notDeepEqual(readdirSync(folder.at('store')), [])
   })
 
   it('accepts an undefined share or storage beside the other', async () => {
@@ -51,6 +67,22 @@ describe('an option that selects the data', () => {
         await assert.rejects(async () => use(text), { name: 'TypeError', message: new RegExp(`${name}.* must not`) })
       assert.deepEqual(readdirSync(folder.path), [])
     })
+
+  for (const [name, use] of Object.entries(uses))
+    it(`rejects a missing variable in a template for ${name}`, async () => {
+      const message = new RegExp(`${name}.* must not .* missing environment variable`)
+      for (const text of ['undefined.localhost', 'a-undefined.localhost'])
+        await assert.rejects(async () => use(text), { message })
+      assert.deepEqual(readdirSync(folder.path), [])
+    })
+
+  it('does not quote the password of a URL that is taken for a directory', async () => {
+    for (const name of ['share', 'storage'])
+      for (const end of ['', '\r'])
+        await assert.rejects(joinEnsemble({ [name]: `postgres://orders:hunter2@db/orders${end}` }), (error: Error) =>
+          /^\w+ must be an absolute path, not the URL "postgres:\/\/db\/orders(\\r)?"$/.test(error.message),
+        )
+  })
 
   it('says where the data may be', async () => {
     const directory = folder.at('coord\r')
