@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { createServer as createHttpServer } from 'node:http'
 import { connect, createServer } from 'node:net'
 import type { Coord, JoinOptions } from 'embedded-coord'
+import { MemoryNetwork } from 'embedded-coord/adapters/transport-memory'
 import { serveZooKeeper } from 'embedded-coord/adapters/zookeeper'
+import { lastRelease, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { listenOn } from '../../support/loopback.ts'
 import { capturedWarnings } from '../../support/system-faults.ts'
@@ -40,11 +42,23 @@ describe('a member that other machines can reach', () => {
   }
   for (const [name, exposure] of Object.entries(exposures))
     test(`needs a secret of 32 characters on ${name}`, async (world) => {
-      await assert.rejects(world.join(exposure()), /set secret.*\[null, next\]/)
+      await assert.rejects(world.join(exposure()), /set secret/)
       for (const secret of [strong.slice(1), `${strong.slice(1)}\r\n`, ['short', 'other'], [null, 'short']])
         await assert.rejects(world.join({ ...exposure(), secret }), { name: 'TypeError', message: /at least 32/ })
       await assert.rejects(world.join({ ...exposure(), secret: [null] }), /secret\[0\] must be/)
     })
+
+  test('may list null only where it could run without a secret before', async (world) => {
+    const isAdvised = ({ message }: Error): boolean => message.includes('[null, next]')
+    await assert.rejects(world.join({ listen: { port: 0 }, advertise }), isAdvised)
+    const transport = Object.assign(new MemoryNetwork().transport('a'), { exposed: true })
+    const places = [{ listen: { port: 0, host: '0.0.0.0' } }, { listen: { server: createHttpServer() } }, { transport }]
+    for (const place of places) {
+      const options = { ...place, waitFor: 'start' } as const
+      await assert.rejects(world.join({ ...options, secret: [null, strong] }), /null in secret would admit/)
+      await assert.rejects(world.join(options), (error: Error) => !isAdvised(error))
+    }
+  })
 
   test('is checked in a process that only shares it', async (world) => {
     const [port = 0] = await freePorts(1)
@@ -69,6 +83,9 @@ describe('a member that other machines can reach', () => {
     await world.join({ ...options, secret: ['short', strong] })
     await world.join({ ...options, secret: [null, strong] })
     assert.equal(count(), 2)
+    // A proxy that `advertise` does not name is admitted too.
+    await world.join({ listen: { port: 0 }, secret: [null, strong] })
+    assert.equal(count(), 3)
   })
 
   test('rejects a forwarded request unless it has a secret', async (world) => {
@@ -92,9 +109,10 @@ describe('a member that other machines can reach', () => {
           storage: world.folder(),
         }))
         const start = (index: number, secret: JoinOptions['secret']) => world.join({ ...places[index], peers, secret })
-        // An earlier release served proxies without a secret. Such a member's handshake is that of this list.
-        const first = current ?? (isProxied ? [null, 'unused'] : undefined)
-        const coords = await Promise.all([0, 1, 2].map((index) => start(index, first)))
+        const { joinEnsemble } = await released(lastRelease)
+        const first = { peers, secret: current ?? undefined }
+        const coords = await Promise.all(places.map((place) => joinEnsemble({ ...place, ...first })))
+        world.defer(() => coords.map((coord) => coord.close()))
         let count = 0
         for (const secret of [[current, strong], strong])
           for (const index of [0, 1, 2]) {
@@ -122,5 +140,6 @@ describe('a gateway without credentials', () => {
     const statusWith = async (headers: Record<string, string>): Promise<number> =>
       (await fetch(`http://127.0.0.1:${adminPort}/commands/ruok`, { headers })).status
     assert.deepEqual([await statusWith({}), await statusWith({ 'x-forwarded-for': '203.0.113.7' })], [200, 403])
+    assert.equal(await statusWith({ 'x-forwarded-proto': 'https' }), 403)
   })
 })
