@@ -90,6 +90,11 @@ export class Directory {
     return this.#waiters.get(partition) as PromiseQueue
   }
 
+  /** Rejects the calls that are waiting for an owner. */
+  rejectWaiters(errorOf: () => CoordError): void {
+    for (const waiters of this.#waiters.values()) if (!waiters.isEmpty) waiters.rejectAll(errorOf())
+  }
+
   hasWorkerBesides(id: string): boolean {
     return this.#state.workers.size > Number(this.#state.workers.has(id))
   }

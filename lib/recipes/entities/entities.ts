@@ -3,7 +3,11 @@
  * `workers` recipe (entities-tree.ts), so an entity needs no node, and loading it needs no write.
  *
  * Invariant: `COORD_NOT_OWNER` leaves `use` and `route` only if no action has run, because callers repeat on that code.
+ *
+ * An action that waits in `route` can block the very move that it waits for. Only an async context could tell its call
+ * from others, and that slows down every promise. So all waiting calls reject shortly before the move would skip `unload`.
  */
+import type { DrainSignals } from '../../api/closing/shutdown.ts'
 import { warnOf } from '../../api/events/emit.ts'
 import { yieldIfNeeded } from '../../api/events/slices.ts'
 import { namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
@@ -17,7 +21,8 @@ import {
   waitWithin,
 } from '../../api/waiting/wait-options.ts'
 import { CoordError, throwAfterEffect, withoutCredentials } from '../../base/errors.ts'
-import { throwIfAborted } from '../../system/aborts.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { untilAborted, withDeadline } from '../../system/bounded-waits.ts'
 import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
 import { isOutage } from '../common/failures.ts'
@@ -30,7 +35,7 @@ import { pathsOf, type WorkersPaths } from '../workers/workers-tree.ts'
 import { Directory, type EntityOwner } from './directory.ts'
 import { partitionIds, partitionOf } from './entities-tree.ts'
 import { type PartitionRun, startOwner } from './partition-run.ts'
-import { Residents } from './residents.ts'
+import { blockedMs, Residents } from './residents.ts'
 
 export type { EntityOwner }
 
@@ -88,6 +93,15 @@ function throwUnrepeatable(error: unknown): never {
   throwAfterEffect(new CoordError('COORD_LOCK_LOST', message, { cause: error }))
 }
 
+/** The open directories of all kinds, by the clock of their member or client. */
+const directories = new WeakMap<Clock, Set<Directory>>()
+
+function rejectWaitersOfAllKinds(clock: Clock, blocked: string): void {
+  const message = `route() has stopped waiting, because a call has blocked a move of ${blocked} for ${blockedMs / 1000} s. If an action awaits route(), make that call after use() instead`
+  for (const directory of directories.get(clock) ?? [])
+    directory.rejectWaiters(() => new CoordError('COORD_TIMEOUT', message))
+}
+
 /** One call of the function `here` of `route`. */
 interface LocalAttempt {
   readonly key: string
@@ -127,7 +141,8 @@ export class Entities<E> implements AsyncDisposable {
     const { root } = this.#paths
     this.#context = context
     this.#address = address
-    this.#residents = new Residents(context, root, { load, unload, idleMs })
+    const onBlocked = (): void => rejectWaitersOfAllKinds(context.clock, root)
+    this.#residents = new Residents(context, root, { load, unload, idleMs, onBlocked })
     this.#directory = new Directory(context, this.#paths)
     this.#unannounced = new DeduplicatedWarning(
       'COORD_WARN_RETRYING',
@@ -139,7 +154,10 @@ export class Entities<E> implements AsyncDisposable {
   async start(options: WaitOptions): Promise<this> {
     const context = this.#context
     const directory = this.#directory
+    const open = directories.get(context.clock) ?? new Set()
+    directories.set(context.clock, open.add(directory))
     this.#cleanups.push(
+      () => open.delete(directory),
       context.own(this, this.#paths.root),
       context.onState(() => hasEnded(context) && this.#end()),
     )
@@ -219,6 +237,9 @@ export class Entities<E> implements AsyncDisposable {
    * nothing after any other error. Both functions should therefore do all of their work in a single `use`.
    *
    * While the key has no owner, the call waits. `signal` and `timeoutMs` end that wait, but interrupt neither function.
+   *
+   * Do not await this call in an action, `load` or `unload`, because it may wait for a move that waits for them. If calls
+   * block a move for 20 s, all waiting calls of the process reject with `COORD_TIMEOUT`, so that `unload` can still run.
    */
   async route<T>(
     key: string,
@@ -282,6 +303,16 @@ export class Entities<E> implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** @internal The worker reports the running calls. */
+  get isWorking(): boolean {
+    return false
+  }
+
+  /** @internal */
+  async finishWork({ stop }: DrainSignals): Promise<void> {
+    whenAborted(stop, () => this.#directory.rejectWaiters(() => new CoordError('COORD_CLOSED')))
   }
 
   #end(): void {

@@ -16,13 +16,19 @@ import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
 import { backOff } from '../common/waiting.ts'
 import { warnOnce } from '../common/warn-once.ts'
 import type { Held } from '../locks/held.ts'
+import { settleMs } from '../locks/wait-diagnostics.ts'
 import { partitionOf } from './entities-tree.ts'
 
 export interface Lifecycle<E> {
   readonly load: (key: string, run: Held) => E | PromiseLike<E>
   readonly unload: (entity: E, key: string, run: Held) => unknown
   readonly idleMs: number
+  /** Called if a partition's calls have blocked its hand-over for `blockedMs`. */
+  readonly onBlocked: () => void
 }
+
+/** Leaves `unload` 10 s until the partition moves without it. */
+export const blockedMs: number = settleMs - 10_000
 
 /** A partition that this process owns. */
 export interface Share<E> {
@@ -123,12 +129,16 @@ export class Residents<E> {
         clock.defer(resolve)
       }),
     )
+    const blocked = clock.setTimer(blockedMs, () => {
+      if (run.isHandingOver && [...share.residents.values()].some(({ calls }) => calls > 0)) this.#lifecycle.onBlocked()
+    })
     const unloading: Promise<void>[] = []
     await inSlices(clock, share.residents.values(), (resident) => {
       resident.abort()
       unloading.push(this.#unload(resident))
     })
     await Promise.all(unloading)
+    blocked.cancel()
   }
 
   /** Returns the entity of a held partition, and starts to load it if necessary. */
