@@ -138,6 +138,21 @@ describe('a broken worker of partitions @slow', () => {
     assert.ok(fleet.counts.interrupted <= 20, `${fleet.counts.interrupted} healthy runs were interrupted`)
   })
 
+  it('attracts no more partitions if they have all failed in an earlier outage', async () => {
+    let isBad = (_worker: string) => false
+    await using fleet = await createFleet({}, (_shard, worker) => isBad(worker))
+    for (let count = 0; count < 3; count += 1) await fleet.start()
+    await fleet.partition(24)
+    isBad = () => true
+    await fleet.recheck(20_000)
+    isBad = () => false
+    await fleet.ensemble.advance(600_000)
+    fleet.counts.interrupted = 0
+    isBad = (worker) => worker === 'worker-3'
+    await fleet.recheck(50_000)
+    assert.deepEqual([fleet.counts.running, fleet.counts.interrupted], [24, 0])
+  })
+
   it('stops no partition for good while the masters change', async () => {
     await using fleet = await createFleet()
     const healthy = [await fleet.start(), await fleet.start(), await fleet.start()]
