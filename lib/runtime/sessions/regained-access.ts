@@ -5,8 +5,10 @@
 import { type Zxid, zxidZero } from '../../base/zxid.ts'
 import { type Acl, areSame, type Identity, isPermitted } from '../../core/tree/acl.ts'
 import type { DataTree } from '../../core/tree/data-tree.ts'
-import { markOf } from '../../core/tree/inherited-acl.ts'
+import { followsParent } from '../../core/tree/inherited-acl.ts'
 import type { WriteRequest } from '../../core/tree/operation.ts'
+import { parentOf } from '../../core/tree/path.ts'
+import type { Znode } from '../../core/tree/znode.ts'
 
 export interface AclChange {
   readonly zxid: Zxid
@@ -25,6 +27,8 @@ export interface Watched {
 const aclChangesMax = 1000
 /** The number of paths with hidden changes that a stream or session remembers. */
 const hiddenPathsMax = 100
+/** The number of watched descendants that are checked for a new identity. Any others count as opened. */
+const checkedNodesMax = 10_000
 
 /** The recent changes of ACLs that may have let someone read. Every member records them, so they outlast a failover. */
 export class AclChanges {
@@ -50,12 +54,13 @@ export class AclChanges {
     return change
   }
 
-  /** Whether a change after `zxid` may have opened one of the watched nodes to these identities. */
-  hasOpened(tree: DataTree, zxid: Zxid, identities: readonly Identity[], watched: readonly Watched[]): boolean {
+  /** Whether a change after `zxid` may have opened one of the watched nodes to these identities, whatever it inherited then. */
+  hasOpened(zxid: Zxid, identities: readonly Identity[], watched: readonly Watched[]): boolean {
     if (zxid < this.#forgottenThrough) return watched.length > 0
     return this.#recent
       .slice(this.#recent.findLastIndex((change) => change.zxid <= zxid) + 1)
-      .some((change) => admits(change, identities) && watched.some((one) => reaches(tree, change.path, one)))
+      .filter((change) => admits(change, identities))
+      .some(({ path }) => watched.some((one) => covers(one, path) || isBelow(one.path, path)))
   }
 }
 
@@ -77,8 +82,33 @@ const covers = ({ path, recursive }: Watched, node: string): boolean =>
 export function reaches(tree: DataTree, path: string, watched: Watched): boolean {
   if (covers(watched, path)) return true
   if (!isBelow(watched.path, path)) return false
-  const nearest = tree.findNearest(watched.path)
-  return nearest.path === path || nearest.node.acl === undefined || markOf(nearest.node.acl) !== undefined
+  for (let at = tree.findNearest(watched.path).path; isBelow(at, path) && at !== path; at = parentOf(at))
+    if (!followsParent(tree.existing(at).acl)) return false
+  return true
+}
+
+/**
+ * Returns a test of whether new identities have opened a watched node. It looks at the tree, because what was hidden in
+ * an earlier session or on another member is not known.
+ */
+export function openedBy(
+  tree: DataTree,
+  before: readonly Identity[],
+  after: readonly Identity[],
+): (watched: Watched) => boolean {
+  let nodesLeft = checkedNodesMax
+  return ({ path, recursive }) => {
+    const nearest = tree.findNearest(path)
+    const nodes: Readonly<Znode>[] = [nearest.node]
+    for (const node of nodes) {
+      if (isPermitted(node.acl, 'r', after) && !isPermitted(node.acl, 'r', before)) return true
+      if (!recursive || nearest.path !== path) return false
+      nodesLeft -= node.numChildren
+      if (nodesLeft < 0) return true
+      for (const [, child] of tree.childrenOf(node)) nodes.push(child)
+    }
+    return false
+  }
 }
 
 /** The nodes whose events were withheld. They can also become readable through a new identity, or by being recreated. */

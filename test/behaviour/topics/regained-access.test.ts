@@ -57,6 +57,11 @@ const recoveries: Record<string, (fixture: Fixture) => Promise<unknown>> = {
     await ensemble.advance(15_000)
     await allow('service')
   },
+  'it adds an identity in its next session': async ({ ensemble, service, settle }) => {
+    ensemble.expireSession(service)
+    await ensemble.advance(15_000)
+    await settle(service.addAuth('digest', 'shop:pw'))
+  },
   'the ACL is corrected between two of its sessions': async ({ ensemble, service, allow }) => {
     ensemble.partition(
       [service],
@@ -89,6 +94,38 @@ for (const [kind, listen] of Object.entries(listeners))
         assert.match(heard.join(), /^gap(,event)+$/)
       })
 
+    test('gets no gap from its credentials in a new session, or from an identity that opens nothing', async (fixture) => {
+      const { ensemble, service, settle, publish } = fixture
+      const heard: string[] = []
+      await settle(listen(service, (what) => void heard.push(what)))
+      ensemble.expireSession(service)
+      await ensemble.advance(15_000)
+      await settle(service.addAuth('digest', 'other:pw'))
+      await publish()
+      assert.deepEqual(heard, ['event'])
+    })
+
+    test('gets no gap for a repeated identity, however much is hidden', async (fixture) => {
+      const { shop, service, settle, publish } = fixture
+      const heard: string[] = []
+      await settle(listen(service, (what) => void heard.push(what)))
+      const secrets = Array.from({ length: 101 }, (_, at) => `/shop/secret-${at}`)
+      await settle(shop.multi(secrets.map((path) => ({ type: 'create', path, acl: aclOf('shop') }))))
+      await settle(service.addAuth('digest', 'service:pw'))
+      await publish()
+      assert.deepEqual(heard, ['event'])
+    })
+
+    test('gets no gap from an ancestor whose ACL it does not inherit', async (fixture) => {
+      const { shop, service, settle, publish } = fixture
+      const heard: string[] = []
+      await settle(shop.setAcl('/', aclOf('shop')))
+      await settle(listen(service, (what) => void heard.push(what)))
+      await settle(shop.setAcl('/', aclOf('shop', 'service')))
+      await publish()
+      assert.deepEqual(heard, ['event'])
+    })
+
     test('gets no gap for what it may never read, or when others gain access', async (fixture) => {
       const { shop, service, warnings, settle, publish, allow } = fixture
       const heard: string[] = []
@@ -116,5 +153,23 @@ describe('the position of a stream that was denied', () => {
     await publish()
     await using second = service.watch(message, { from: first.zxid })
     assert.equal((await ensemble.until(second.next())).value?.type, 'gap')
+  })
+})
+
+describe('the position of a stream that is about to report a gap', () => {
+  test('does not pass the commit that has opened a node', async ({ ensemble, shop, service, settle, publish }) => {
+    await settle(shop.create('/shop/order', 1, { acl: aclOf('shop') }))
+    await using first = service.watch('/shop', { recursive: true })
+    while ((await ensemble.until(first.next())).value?.type !== 'synced');
+    await settle(
+      shop.multi([
+        { type: 'setData', path: '/shop', data: 1 },
+        { type: 'delete', path: '/shop/order' },
+        { type: 'create', path: '/shop/order', data: 2, acl: aclOf('service') },
+      ]),
+    )
+    await publish()
+    const { value } = await ensemble.until(first.next())
+    assert.ok(value?.type === 'changed' && first.zxid < value.zxid)
   })
 })
