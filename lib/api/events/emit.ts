@@ -30,11 +30,13 @@ export function asListener<A extends readonly unknown[]>(
 export function isAbort(error: unknown, depth = 0): boolean {
   const { cause, errors, code, name, message, constructor: kind } = Object(error) as Record<string, unknown>
   if (code === 'COORD_LOCK_LOST' || code === 'COORD_CLOSED' || code === 'ERR_STREAM_PREMATURE_CLOSE') return true
-  if ([name, Object(kind).name].some((one) => typeof one === 'string' && /Abort|Cancel/.test(one))) return true
+  // Databases use the same words for a transaction that has failed.
+  const means = (text: unknown, words: RegExp): boolean =>
+    typeof text === 'string' && words.test(text) && !/transaction/i.test(text)
+  if ([name, Object(kind).name].some((one) => means(one, /Abort|Cancel/))) return true
   const inner: readonly unknown[] = Array.isArray(errors) ? errors : cause === undefined ? [] : [cause]
   if (inner.length > 0 && depth < 5) return inner.every((one) => isAbort(one, depth + 1))
-  const text = typeof error === 'string' ? error : message
-  return typeof text === 'string' && /^(\w+ ){0,3}(aborted|cancell?ed)\.?$/i.test(text)
+  return means(typeof error === 'string' ? error : message, /^(\w+ ){0,3}(aborted|cancell?ed)\.?$/i)
 }
 
 /** By emitter: the error with which its function was first aborted. */

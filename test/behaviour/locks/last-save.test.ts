@@ -106,15 +106,21 @@ describe('the last save @slow', () => {
       })
 
     if (kind.includes('job') || kind.includes('lock')) continue
-    test(`of ${kind} is reported if it fails`, async (ensemble, coords) => {
-      using warnings = collectWarnings(coords)
-      await stopping(ensemble, kind, () => Promise.reject(new Error('the disk is full')))
-      await ensemble.advance(1000)
-      assert.deepEqual(
-        warnings.map(({ text }) => text.includes('the disk is full')),
-        [true],
-      )
-    })
+    const failures = [
+      new Error('the disk is full'),
+      new Error('Transaction has been aborted.'),
+      Object.assign(new Error('the table is throttled'), { name: 'TransactionCanceledException' }),
+    ]
+    for (const failure of failures)
+      test(`of ${kind} is reported if it fails with ${failure}`, async (ensemble, coords) => {
+        using warnings = collectWarnings(coords)
+        await stopping(ensemble, kind, () => Promise.reject(failure))
+        await ensemble.advance(1000)
+        assert.deepEqual(
+          warnings.map(({ text }) => text.includes(failure.message)),
+          [true],
+        )
+      })
 
     const aborts: Record<string, (reason: unknown) => unknown> = {
       'the reason': (reason) => reason,
@@ -130,6 +136,23 @@ describe('the last save @slow', () => {
         assert.deepEqual(warnings, [])
       })
   }
+
+  test('of each partition is reported, although an earlier one has failed in the same way', async (ensemble, [a]) => {
+    using warnings = collectWarnings([a])
+    const workers = a.workers('/work')
+    await ensemble.until(workers.partition({ x: 1, y: 2 }))
+    const work = (_: unknown, { signal }: Held) => once(signal, 'abort').then(() => assert.fail('the disk is full'))
+    await ensemble.until(workers.work(work, { capacity: 2 }))
+    for (const kept of [{ y: 2 }, {}]) {
+      await ensemble.advance(60_000)
+      await ensemble.until(workers.partition(kept))
+    }
+    await ensemble.advance(1000)
+    assert.deepEqual(
+      warnings.map(({ text }) => /partition (\S+)/.exec(text)?.[1]),
+      ['k-x', 'k-y'],
+    )
+  })
 
   test('of a cancelled job is refused', async (ensemble, [a, b]) => {
     let held: Held | undefined
