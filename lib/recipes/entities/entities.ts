@@ -48,7 +48,9 @@ export interface EntitiesOptions<E> extends WaitOptions {
   readonly address: string
   /**
    * Loads an entity on its first use. If it rejects, so do the waiting calls, and the next call loads again. Fence the
-   * entity's writes with `run`, whose `token` is greater than that of every earlier owner.
+   * entity's writes with `run`, whose `token` is greater than that of every earlier owner. Small state can go in
+   * a znode: save it with `multi(operations, { ifHeld: run })`. A plain read of this client then sees every earlier
+   * owner's fenced saves, because they were committed before the key moved.
    */
   readonly load: (key: string, run: Held) => E | PromiseLike<E>
   /**
