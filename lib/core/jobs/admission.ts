@@ -19,13 +19,15 @@ export interface Admission {
   readonly freesRoom: boolean
 }
 
-interface Entrant {
+export interface Entrant {
   /** The data of the job's node. */
   readonly job: Uint8Array
   readonly usesReserve?: boolean | undefined
   readonly isProduced?: boolean | undefined
   /** The job whose value is overwritten. */
   readonly replaced?: Znode
+  /** What the events of the replaced job add when they are carried over (step-handover.ts). */
+  readonly carriedBytes?: number | undefined
   /** Set for the retry of a dead letter: how many bytes its corrected value adds. */
   readonly correctionBytes?: number
   /** Whether the job was a dead letter. */
@@ -80,14 +82,15 @@ function lacksSpace(admission: Admission, entrant: Entrant): boolean {
 const valueBytesOf = (data: Uint8Array | undefined): number =>
   data === undefined ? 0 : data.length - data.indexOf(10) - 1
 
-function outgrowsBudget(admission: Admission, { job, usesReserve, isProduced }: Entrant, replaced: Znode): boolean {
+function outgrowsBudget(admission: Admission, entrant: Entrant, replaced: Znode): boolean {
+  const { job, usesReserve, isProduced, carriedBytes = 0 } = entrant
   const { context } = admission.queue
   if (context.stamp.pressure === undefined || !isLevel13(admission.queue)) return false
   // A run may add as much as its end will free, or its queue could not drain.
   const isAllowed = usesReserve === true && isProduced !== true
   const grows = isGrowth(valueBytesOf(replaced.data), valueBytesOf(job))
   if (grows && !isAllowed && isOverBudget(admission, job, false)) return true
-  return rejectsOverdraft(context, job.length - replaced.dataLength, usesReserve === true)
+  return rejectsOverdraft(context, job.length - replaced.dataLength + carriedBytes, usesReserve === true)
 }
 
 function isOverBudget({ queue, freesRoom }: Admission, job: Uint8Array, isProduced: boolean | undefined): boolean {

@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { isBudgetError } from '../../../lib/base/budget-error.ts'
 import { estimateSize } from '../../../lib/core/state/size-estimate.ts'
-import { type Coord, type JobRun, setWarningHandler } from '../../../lib/index.ts'
+import { type Coord, type JobRun, joinEnsemble, setWarningHandler } from '../../../lib/index.ts'
 import type { Member } from '../../../lib/runtime/member.ts'
 import { TestEnsemble } from '../../../lib/testing/test-ensemble.ts'
+import { released } from '../../released/build.ts'
+import { TempFolder } from '../../support/temp-folder.ts'
 
 const MiB = 2 ** 20
 const times = <T>(length: number, make: (index: number) => T) => Promise.all(Array.from({ length }, (_, n) => make(n)))
@@ -92,6 +94,88 @@ describe('a spent overdraft @slow', () => {
     assert.ok(runs >= 3, `${runs} runs`)
   })
 
+  it('runs each firing once, and records how it ended', async () => {
+    const fired: number[] = []
+    const schedule = coord.schedule('cleanup', { everyMs: 60_000 }, ({ scheduledAt }) => {
+      fired.push(scheduledAt.getTime())
+      throw new Error('e'.repeat(200))
+    })
+    schedule.on('failed', () => {})
+    await ensemble.advance(1000)
+    await spend()
+    await ensemble.advance(200_000)
+    const history = await ensemble.until(schedule.history())
+    assert.ok(fired.length >= 3, `${fired.length} runs`)
+    assert.deepEqual(
+      history.map(({ scheduledAt, outcome }) => [Date.parse(scheduledAt), outcome]),
+      fired.map((at) => [at, 'failed']),
+    )
+  })
+
+  it('runs a task no more often than its attempts allow', async () => {
+    const workers = coord.workers('/thumbnails', { attempts: 2 })
+    await ensemble.until(times(2, (n) => workers.submit(n)))
+    await spend()
+    const runs: unknown[] = []
+    const work = (n: unknown) => {
+      runs.push(n)
+      if (n === 1) throw new Error('e'.repeat(5000))
+    }
+    const worker = await ensemble.until(workers.work(work))
+    worker.on('failed', () => {})
+    await ensemble.advance(200_000)
+    assert.deepEqual(runs.sort(), [0, 1, 1])
+  })
+
+  it('grants no claim that it cannot store, and still knows the earlier ones', async () => {
+    assert.equal(await ensemble.until(coord.claim('monday')), true)
+    await spend()
+    assert.equal(await ensemble.until(coord.claim('monday')), false)
+    await assert.rejects(ensemble.until(coord.claim('tuesday')), (error) => isBudgetError(error))
+  })
+
+  for (const keptMs of [undefined, 3_600_000]) {
+    it(`rejects runOnce before its function runs (keptMs: ${keptMs})`, async () => {
+      const shop = coord.namespace('/shop')
+      await ensemble.until(shop.runOnce('earlier', () => {}, { keptMs }))
+      await spend()
+      let runs = 0
+      for (const target of [coord, shop, shop]) {
+        const call = target.runOnce('migration', () => void runs++, { keptMs })
+        await assert.rejects(ensemble.until(call), (error) => isBudgetError(error))
+      }
+      assert.equal(await ensemble.until(shop.runOnce('earlier', () => void runs++, { keptMs })), false)
+      assert.equal(runs, 0)
+    })
+
+    it(`records a runOnce that has begun before, and lets others wait for it (keptMs: ${keptMs})`, async () => {
+      const open = new AbortController()
+      const isOpen = once(open.signal, 'abort')
+      let runs = 0
+      const migrate = () => coord.runOnce('migration', () => isOpen.then(() => runs++), { keptMs })
+      const calls = [migrate()]
+      await ensemble.advance(1000)
+      await spend()
+      calls.push(migrate())
+      await ensemble.advance(1000)
+      open.abort()
+      assert.deepEqual([await ensemble.until(Promise.all(calls)), runs], [[true, false], 1])
+    })
+  }
+
+  it('lets runOnce use the room that is left, and no more', async () => {
+    await ensemble.until(coord.create('/ballast', 'b'.repeat(20_000)))
+    await spend()
+    await ensemble.until(coord.delete('/ballast'))
+    let [runs, recorded] = [0, 0]
+    for (let n = 0; n < 100; n += 1)
+      await ensemble.until(coord.runOnce(`${n}`, () => void runs++)).then(
+        () => recorded++,
+        (error) => assert.ok(isBudgetError(error)),
+      )
+    assert.ok(runs === recorded && runs > 10 && runs < 50, `${recorded} of ${runs} runs are recorded`)
+  })
+
   it('lets an operator pause a backlog, and raise its rate', async () => {
     const mails = coord.jobs('mails')
     await ensemble.until(mails.setLimits({ rate: { limit: 1, perMs: 3_600_000 } }))
@@ -133,6 +217,30 @@ describe('a spent overdraft @slow', () => {
     await assert.rejects(ensemble.until(job.send('viewed', 1)), (error) => isBudgetError(error))
     await ensemble.until(job.send('paid', 'r'.repeat(2000)))
     assert.equal(await ensemble.until(job.result()), 'string')
+  })
+
+  it('is in a snapshot that 0.14.0 and this release restore, also from each other', async () => {
+    using folder = new TempFolder()
+    const job = await ensemble.until(coord.jobs('mails').submit('hello'))
+    await spend()
+    const { data: message } = await ensemble.until(coord.getData('/news/0'))
+    await (ensemble.members()[0] as Member).exportSnapshot(folder.at('spent'), {})
+    const old = await released('0.14.0')
+    for (const [join, from, to] of [
+      [joinEnsemble, 'spent', 'again'],
+      [old.joinEnsemble, 'spent', 'old'],
+      [joinEnsemble, 'old', 'upgraded'],
+    ] as const) {
+      await using restored = await join({ restoreFrom: folder.at(from), storage: 'memory', valueEncoding: 'json' })
+      await restored.exportSnapshot(folder.at(to))
+      assert.deepEqual((await restored.getData('/news/0')).data, message)
+      assert.equal(await restored.rateLimit('logins', { limit: 1, perMs: 1000 }).tryTake('ann'), true)
+      await restored.create('/later', 'l'.repeat(10_000))
+      const received = await new Promise((resolve) =>
+        restored.jobs('mails').work((text, { id }) => resolve([id, text])),
+      )
+      assert.deepEqual(received, [job.id, 'hello'])
+    }
   })
 
   const render = (pages: number) => async (_: unknown, run: JobRun) => {

@@ -309,6 +309,34 @@ describe('submitting a child job', () => {
   })
 })
 
+describe('a job that replaces itself when the reserve is spent', () => {
+  function replace(readers: number) {
+    const queue = new Queue()
+    for (let n = 0; n < 50; n += 1) queue.send(`event-${n}`)
+    const acl = [
+      { scheme: 'world', id: 'anyone', permissions: 'cdrwa' },
+      ...Array.from({ length: readers }, (_, n) => ({
+        scheme: 'digest',
+        id: `${n}:`.padEnd(1000, 'h'),
+        permissions: 'r',
+      })),
+    ]
+    assert.equal(queue.do({ type: 'setAcl', path: `${root}/items/x`, acl, version: -1 }).type, 'setAcl')
+    queue.pressure = { isFull: true, includesShortQueues: true, budget: 'a budget', reserve: 'spent' }
+    const data = line({ handover: { key, read: [], isOwn: true }, key: childKey })
+    const [outcome] = queue.jobs({ add: [{ name: 'x', data, replaces: true, keptMs: 0 }] })
+    return [outcome, queue.size, queue.state.tree.find(`${root}/steps/x@${childKey}`)?.numChildren]
+  }
+
+  it('carries its events over if they fit', () => {
+    assert.deepEqual(replace(1), ['replaced', undefined, 100])
+  })
+
+  it('is rejected, and keeps its events, if the ACL that they would inherit does not fit', () => {
+    assert.deepEqual(replace(50), ['quota', 100, undefined])
+  })
+})
+
 describe('an ephemeral node in the place of the histories', () => {
   // The logs of level 9 must replay as they did, which deletes the first child's history.
   for (const [level, kept] of [

@@ -41,6 +41,7 @@ export class Fixture {
   state: ReplicatedState
   /** The feature level of the next entries, if it is not the newest. */
   level: number | undefined
+  pressure: EntryStamp['pressure']
   #entries = 0
   #skippedMs = 0
 
@@ -60,6 +61,7 @@ export class Fixture {
     const stamp = {
       ...stampOf(this.#entries),
       ...(this.level && { level: this.level }),
+      ...(this.pressure && { pressure: this.pressure }),
       ...(ended.length === 0 ? {} : { ended }),
     }
     return { ...this.state.apply({ ...stamp, clockMs: stamp.clockMs + this.#skippedMs }, request), request }
