@@ -72,6 +72,15 @@ describe('an overdraft that is used up @slow', () => {
       assert.equal(new SpentState().accepts({ type: 'multi', operations }), true)
   })
 
+  it('gets no room from a shorter record of a run', () => {
+    const [state, run] = [new SpentState(), `${root}/items/x/run`]
+    const longer = setData('/room', 'r'.repeat(state.stat('/room').dataLength + 10))
+    assert.equal(state.accepts(state.fenced(setData(run, '{}'), longer)), false)
+    assert.equal(state.accepts(state.fenced(remove(run), create(run), longer)), false)
+    state.setData(run, '{}')
+    assert.equal(state.accepts(state.fenced(longer)), false)
+  })
+
   for (const path of [`${root}/items/x/run`, `${root}/inbox/w/x`])
     it(`gets no room from the deletion of ${path}, which the dispatcher creates again`, () => {
       const state = new SpentState()
