@@ -18,7 +18,7 @@ export function isAmbiguousUid(uid: number): boolean {
   overflowUid ??= attempt(() => Number(readFileSync('/proc/sys/kernel/overflowuid', 'latin1')), defaultOverflowUid)
   if (uid !== overflowUid) return false
   try {
-    const ranges = readFileSync('/proc/self/uid_map', 'latin1').matchAll(/(\d+)$/gm)
+    const ranges = readFileSync('/proc/self/uid_map', 'latin1').matchAll(/ (\d+)$/gm)
     return [...ranges].reduce((sum, [, count]) => sum + Number(count), 0) < allUids
   } catch (error) {
     // A kernel without user namespaces has no such file.
