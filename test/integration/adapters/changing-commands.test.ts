@@ -143,6 +143,11 @@ const table: Readonly<Record<string, Row>> = {
     valid: 'workers /pictures drain <worker>',
     wrongState: ['workers /pictures drain <worker>', 'alreadyApplied', /already draining/],
   },
+  'entities PATH drain OWNER': {
+    unknown: ['entities /rooms drain <owner>x', 'notFound', /no worker .*did you mean/],
+    valid: 'entities /rooms drain <owner>',
+    wrongState: ['entities /rooms drain <owner>', 'alreadyApplied', /already draining/],
+  },
   'services NAME drain ID': {
     unknown: ['services /services/biling drain <instance>', 'notFound', /did you mean "\/services\/billing"/],
     valid: 'services /services/billing drain <instance>',
@@ -204,6 +209,7 @@ const workActions: Readonly<Record<string, string>> = {
   'workers retry': 'retryTask',
   'workers cancel': 'cancelTask',
   'workers drain': 'drainWorker',
+  'entities drain': 'drainWorker',
   'services drain': 'drainInstance',
   'services resume': 'resumeInstance',
   'config rollback': 'rollBack',
@@ -331,6 +337,11 @@ describe('a mutating CLI command', () => {
       .set('task', (await pictures.submit('slow')).id)
     await until('the task runs', () => isRunning)
     await apply('workers /pictures drain <worker>')
+
+    await coord.entities('/rooms', { address: 'here', load: () => ({}), unload: () => {} })
+    const [owner = ''] = (await coord.getChildren('/rooms/workers')).children
+    ids.set('owner', owner)
+    await apply('entities /rooms drain <owner>')
 
     const unhealthy = await coord.services.register('billing', { address: 'unhealthy', port: 1 })
     await unhealthy.drain()
