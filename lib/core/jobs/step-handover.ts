@@ -6,7 +6,7 @@ import { backlog } from '../tree/continued-work.ts'
 import { exactMark, inheritedAcl, passedOnAcl } from '../tree/inherited-acl.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { QueueNodes } from './queue-nodes.ts'
-import { type Handover, keyIn, parseEntry, positionsIn, type Unchecked } from './records/step-records.ts'
+import { type Handover, isStepName, keyIn, parseEntry, positionsIn, type Unchecked } from './records/step-records.ts'
 import { StepHistory } from './step-history.ts'
 
 /** Returns the entries of the events that the job has not read. Call this before the job's value is replaced. */
@@ -35,8 +35,10 @@ export function growthOfCarrying(queue: QueueNodes, name: string, job: Znode, ev
   const perNode = backlog.bytesPerNode + path.length + 1
   const perHeir = perNode + tree.acls.bytesOf(inheritedAcl(passedOnAcl(tree, path, job.acl), '', exactMark))
   let growth = tree.acls.bytesOf(job.acl) - tree.acls.bytesOf(history.acl)
-  for (const [index, event] of events.entries())
-    growth += 2 * perHeir + event.length + `${2 * index}@${parseEntry(event).name}`.length
+  for (const [index, event] of events.entries()) {
+    const { name: eventName } = parseEntry(event)
+    if (isStepName(eventName)) growth += 2 * perHeir + event.length + `${2 * index}@${eventName}`.length
+  }
   for (const [child, node] of tree.childrenOf(history))
     growth -= perNode + child.length + node.dataLength + tree.acls.bytesOf(node.acl)
   return Math.max(0, growth)
