@@ -302,7 +302,7 @@ describe('connection state recovery with the Socket.IO adapter', () => {
     other.io.emit('event', 'latest')
     await fleet.heal()
     await fleet.untilDelivered(() => !connected.socket.connected)
-    assert.match(lagging.gaps.join(), /disconnected from the ensemble for too long/)
+    assert.match(lagging.gaps.join(), /was disconnected for too long, fell behind or lacked permission/)
     assert.equal(await fleet.reconnect(connected, other), false)
     assert.equal(await fleet.reconnect(away, lagging), false)
   })
