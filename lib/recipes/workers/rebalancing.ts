@@ -6,9 +6,9 @@ interface Table {
   readonly policy: PolicyName
   readonly loads: readonly WorkerLoad[]
   /** Returns the number of tasks that are unassigned or already being revoked. */
-  countUnderway(): number
+  readonly countUnderway: () => number
   /** Returns the tasks that are parked on a worker, and running on another. */
-  awayFrom(load: WorkerLoad): AssignableTask[]
+  readonly awayFrom: (load: WorkerLoad) => AssignableTask[]
 }
 
 const movableOf = ({ tasks }: WorkerLoad): AssignableTask[] => [...tasks.values()].filter(isMovable)

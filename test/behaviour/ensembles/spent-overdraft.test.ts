@@ -124,7 +124,10 @@ describe('a spent overdraft @slow', () => {
     const worker = await ensemble.until(workers.work(work))
     worker.on('failed', () => {})
     await ensemble.advance(200_000)
-    assert.deepEqual(runs.sort(), [0, 1, 1])
+    assert.deepEqual(
+      runs.map(Number).sort((a, b) => a - b),
+      [0, 1, 1],
+    )
   })
 
   it('grants no claim that it cannot store, and still knows the earlier ones', async () => {
@@ -236,9 +239,12 @@ describe('a spent overdraft @slow', () => {
       assert.deepEqual((await restored.getData('/news/0')).data, message)
       assert.equal(await restored.rateLimit('logins', { limit: 1, perMs: 1000 }).tryTake('ann'), true)
       await restored.create('/later', 'l'.repeat(10_000))
-      const received = await new Promise((resolve) =>
-        restored.jobs('mails').work((text, { id }) => resolve([id, text])),
-      )
+      const received = await new Promise((resolve, reject) => {
+        restored
+          .jobs('mails')
+          .work((text, { id }) => resolve([id, text]))
+          .catch(reject)
+      })
       assert.deepEqual(received, [job.id, 'hello'])
     }
   })

@@ -46,6 +46,6 @@ describe('a remote client that regains access @slow', () => {
         if (cure === 'an identity after') await settle(service.client.addAuth('digest', 'shop:pw'))
         await publish()
         for (const [kind, list] of Object.entries(heard))
-          assert.match(list.join(), cure === 'nothing after' ? /^$/ : /^gap(,event)+$/, `${kind}: ${list}`)
+          assert.match(list.join(), cure === 'nothing after' ? /^$/ : /^gap(,event)+$/, `${kind}: ${list.join()}`)
       })
 })
