@@ -13,7 +13,6 @@ import {
   type ReleaseWithClients,
   released,
   releasedWithClients,
-  releasesSince,
   runReleased,
 } from '../../released/build.ts'
 import { exchanges } from '../../released/exchanges.ts'
@@ -49,7 +48,7 @@ it('members running the previous and current releases interoperate, regardless o
 })
 
 for (const [clientsOf, membersOf] of [
-  ...releasesSince('0.9.0').map((release) => [release, 'current'] as const),
+  [lastRelease, 'current'],
   ['current', lastRelease],
 ] as const)
   it(`a ${clientsOf} client can use every recipe when connected to a ${membersOf} member`, async () => {
@@ -65,7 +64,7 @@ for (const [clientsOf, membersOf] of [
     }
   })
 
-for (const release of ['0.2.0-alpha.1', '0.8.0'])
+for (const release of ['0.2.0-alpha.1', '0.8.0', '0.13.0'])
   it(`a ${release} client is rejected with the upgrade step`, async () => {
     await using coord = await joinEnsemble()
     await using server = await serveClients(coord, { port: 0 })

@@ -155,13 +155,11 @@ describe('the guarantees of a session in real processes', () => {
         })
       }
 
-    // The oldest releases that still work with this one, and the last.
-    for (const [role, oldest] of Object.entries({ clients: '0.9.0', members: '0.10.0' }))
-      for (const release of [oldest, lastRelease])
-        it(`hold with ${role} of ${release}: seed ${seed}`, async () => {
-          assertRules(
-            await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { [role]: release } }),
-          )
-        })
+    for (const role of ['clients', 'members'])
+      it(`hold with ${role} of ${lastRelease}: seed ${seed}`, async () => {
+        assertRules(
+          await runProcesses({ mode: 'remote', seed, fault: 'close', rounds: 3, legacy: { [role]: lastRelease } }),
+        )
+      })
   }
 })

@@ -22,7 +22,7 @@ describe('joinEnsemble with the share option', () => {
       const lock = await host.lock('/locks/kept')
       await assert.rejects(joinEnsemble(options), {
         code: 'COORD_PROTOCOL',
-        message: /incompatible releases: .*first run all members with release 0\.13\.0/,
+        message: /incompatible releases: .*first run all members with release 0\.14\.0/,
       })
       await host.create('/written', 1)
       assert.ok(lock.held)

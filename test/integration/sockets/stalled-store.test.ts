@@ -8,7 +8,7 @@ import { observe } from '../../../adapters/metrics/index.ts'
 import { FileStorage } from '../../../adapters/storage-file/index.ts'
 import type { Coord } from '../../../lib/index.ts'
 import type { StorageChange } from '../../../lib/ports/index.ts'
-import { released } from '../../released/build.ts'
+import { lastRelease, released } from '../../released/build.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { runCli } from '../adapters/run-cli.ts'
 import { founders, test, until } from './fixture.ts'
@@ -45,9 +45,9 @@ async function untilReported(coord: Coord): Promise<void> {
 }
 
 describe('a stalled store', () => {
-  test('is named by the CLI, and does not count for a follower of 0.11.0', async (world) => {
+  test('is named by the CLI, and does not count for a follower of the last release', async (world) => {
     const [first, second, third] = founders(await freePorts(3), patient)
-    const api = await released('0.11.0')
+    const api = await released(lastRelease)
     const storage = new FileStorage(world.folder())
     const [leader, follower, joined] = await Promise.all([
       world.join({ ...first, storage }),

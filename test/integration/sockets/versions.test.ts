@@ -56,7 +56,7 @@ describe('a member of the current release', () => {
       await before[0]?.create('/kept', new Uint8Array([7]))
       await Promise.all(before.map((coord) => coord.close()))
 
-      const refused = /incompatible releases: .*upgrade all members to 0\.13\.0 first, or stop all members/
+      const refused = /incompatible releases: .*upgrade all members to 0\.14\.0 first, or stop all members/
       const warnings: string[] = []
       const first = current.joinEnsemble({
         ...options[0],
