@@ -212,8 +212,9 @@ describe('monitoring', () => {
   it('scans a queue that has no dispatcher', async () => {
     await using ensemble = await start()
     const [coord] = ensemble.coords
-    const record = { key: 'a'.repeat(32) }
-    const { stat } = await ensemble.until(coord.createWithStat(`${paths.tasks}/copied`, record, { parents: true }))
+    const record = `${JSON.stringify({ key: 'a'.repeat(32) })}\n`
+    const raw = coord.namespace('/', { valueEncoding: 'utf8' })
+    const { stat } = await ensemble.until(raw.createWithStat(`${paths.tasks}/copied`, record, { parents: true }))
     assert.equal(readIn(stateOf(ensemble), {}).page?.isMissing, true)
     const { waiting, oldestAt, waits } = await ensemble.until(jobsNamed(coord.recipeContext(), 'mails'))
     assert.deepEqual([waiting, oldestAt, waits.map(({ id }) => id)], [1, stat.mtime, ['copied']])

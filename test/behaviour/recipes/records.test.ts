@@ -114,8 +114,8 @@ describe('Operator.work() with over 1,000 queues under one path @slow', () => {
 
 describe('job queue metrics', () => {
   it('include queues from every namespace even if one namespace exceeds the limit on reported queues', async () => {
-    await using coord = await joinEnsemble({ valueEncoding: 'json' })
-    const job = { key: 'a'.repeat(32) }
+    await using coord = await joinEnsemble({ valueEncoding: 'utf8' })
+    const job = `${JSON.stringify({ key: 'a'.repeat(32) })}\n`
     for (let user = 0; user < 30; user += 1)
       await coord.create(`/shop/jobs/mails-${user}/items/1`, job, { parents: true })
     await coord.create('/stock/jobs/orders/items/1', job, { parents: true })
