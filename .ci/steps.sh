@@ -41,7 +41,8 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated npm run test:slow -- --jobs 1
+      simulated npm run test:slow -- --jobs 1 --skip behaviour/ensembles/
+      simulated npm run test:slow -- --jobs 1 behaviour/ensembles/
       simulated env MEMBER=remote npm test -- --jobs 1 behaviour/semantics/ behaviour/api/
       ;;
     gate-simulation)
