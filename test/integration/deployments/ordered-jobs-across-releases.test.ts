@@ -82,13 +82,15 @@ describe('ordered jobs', () => {
       ran.push(value)
       return value
     })
-    assert.equal((await hooks.group('shop').status()).paused, true)
+    assert.ok((await hooks.group('shop').status()).paused)
     await hooks.group('shop').resume()
     const deadLetters = await hooks.failed()
     assert.equal(deadLetters.length, 3)
-    for (const { id } of deadLetters.toSorted((a, b) => Number(a.id === 'first') - Number(b.id === 'first'))) {
+    const setAside = deadLetters.find(({ id }) => id.startsWith('twice~')) ?? assert.fail('none was set aside')
+    for (const id of ['twice', setAside.id, 'first']) {
       await hooks.job(id).retry()
-      assert.equal(await hooks.job(id).result(), 'failed')
+      // A retry has the job's original id.
+      assert.equal(await hooks.job(id.replace(/~.*/, '')).result(), 'failed')
     }
     assert.equal(await hooks.job('second').result(), 'blocked')
     assert.deepEqual(ran, ['failed', 'failed', 'failed', 'blocked'])
