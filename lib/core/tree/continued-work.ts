@@ -29,6 +29,16 @@ export function endsWork({ ifHeld, operations }: MultiOperation): boolean {
 const actor = /^(.*)\/(?:masters|inbox\/[^/]+|workers|line)\/[^/]+$/
 const ofWorkers = /^\/(?:(?:inbox|failed)\/.+|tasks\/[^/]+\/(?:assigned|report))$/
 
+/**
+ * Whether a recipe deletes a worker's inbox or a node of an assignment. Such nodes come back with the next worker, and
+ * `managesWork` admits them without room.
+ */
+export const endsAssignment = (write: { readonly type: string; readonly path: string }): boolean =>
+  write.type === 'delete' &&
+  'isOfRecipe' in write &&
+  write.isOfRecipe === true &&
+  /\/(?:inbox\/[^/]+(?:\/[^/]+)?|tasks\/[^/]+\/(?:assigned|report))$/.test(write.path)
+
 /** Whether the operations create an empty inbox and the ephemeral node of its worker. */
 function registersWorker([inbox, worker, ...others]: readonly SubOperation[]): boolean {
   if (inbox?.type !== 'create' || worker?.type !== 'create' || others.length > 0) return false

@@ -85,6 +85,22 @@ describe('a spent overdraft @slow', () => {
     assert.deepEqual(new Set(owners), new Set(['http://second']))
   })
 
+  it('gets no room from workers that come and go, or from their assignments', async () => {
+    const shards = coord.workers('/shards')
+    await ensemble.until(shards.partition({ a: 0, b: 0, c: 0, d: 0 }))
+    await spend()
+    let starts = 0
+    for (let deploy = 0; deploy < 6; deploy += 1) {
+      const worker = await ensemble.until(
+        shards.work((_, run) => once(run.signal, 'abort').then(() => starts++), { capacity: 4 }),
+      )
+      await ensemble.advance(1000)
+      await ensemble.until(worker.close())
+    }
+    assert.equal(starts, 24)
+    await assert.rejects(ensemble.until(coord.runOnce('migration', () => {})), (error) => isBudgetError(error))
+  })
+
   it('runs a schedule', async () => {
     let runs = 0
     coord.schedule('cleanup', { everyMs: 60_000 }, () => void runs++)

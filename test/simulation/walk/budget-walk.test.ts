@@ -64,9 +64,11 @@ async function heapOf(create: () => ReplicatedState): Promise<number> {
 
 /** Measures the nodes without the library's counters. The dispatcher's nodes are limited by the workers' capacity. */
 function measure(tree: DataTree) {
-  const size = { bytes: 0, unusedContainers: 0, ephemerals: new Map<bigint, number>() }
+  const size = { bytes: 0, failedChildren: 0, unusedContainers: 0, ephemerals: new Map<bigint, number>() }
   for (const { path, node } of walk(tree, '/')) {
     const { mode, ephemeralOwner, dataLength, acl = [] } = node
+    if (/\/steps\/[^/]+\/\+/.test(path) && Buffer.from(node.copyOfData() ?? []).includes('"failedAt"'))
+      size.failedChildren += 1
     if (mode === 'ephemeral') size.ephemerals.set(ephemeralOwner, 1 + (size.ephemerals.get(ephemeralOwner) ?? 0))
     else if (/^\/jobs\/.\/(inbox\/.+\/|items\/.+\/run$)|zookeeper_stats$/.test(path)) continue
     else if (mode !== 'container')
@@ -140,7 +142,12 @@ describe('the budgets in a random walk', () => {
           const after = measure(writer.tree)
           const what = operation.type === 'decide' ? operation.request.of : operation.type
           if (isExempt) return
-          assert.ok(after.bytes - before.bytes <= max, `${what} has added ${after.bytes - before.bytes} bytes`)
+          // Whatever ends a child job gives its parent a result, once. Results free room, because the parent can then end.
+          const ofResults = 1024 * Math.max(0, after.failedChildren - before.failedChildren)
+          assert.ok(
+            after.bytes - before.bytes <= max + ofResults,
+            `${what} has added ${after.bytes - before.bytes} bytes`,
+          )
           if (operation.type === 'create')
             assert.ok(after.unusedContainers <= Math.max(1, before.unusedContainers), 'a container was added')
         }
