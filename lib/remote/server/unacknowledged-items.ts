@@ -10,6 +10,7 @@
  * can resume without a gap. Its first `sentCount` items were sent on the current channel. `keptBytes` and `sentBytes`
  * are the estimated sizes of these two ranges.
  */
+import { lentBytesMin, returnBytes } from '../../base/lent-bytes.ts'
 import type { SendWindow, Transmission } from '../../base/send-window.ts'
 import type { SessionItem } from '../../ports/session-link.ts'
 import type { Fragment } from '../protocol/protocol.ts'
@@ -84,7 +85,9 @@ export class UnacknowledgedItems {
     const last = this.kept[count - 1]
     if (last !== undefined && count <= this.sentCount) this.window.inferLatency(last, now)
     for (const [index, kept] of this.kept.splice(0, count).entries()) {
-      const { weight, cxid } = kept
+      const { item, weight, cxid } = kept
+      if (weight >= lentBytesMin && item.kind === 'reply' && 'data' in item.result && item.result.data !== undefined)
+        returnBytes(item.result.data)
       this.keptBytes -= weight
       if (index < this.sentCount) {
         this.sentBytes -= weight
