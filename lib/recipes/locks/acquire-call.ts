@@ -39,8 +39,7 @@ export interface Demand {
 interface LeaseRequest {
   readonly permits: number
   readonly signal: AbortSignal | undefined
-  /** `isFirst` is set if the session has no other unfinished call on the path. */
-  readonly takeAtOnce: (demand: Demand, isFirst: boolean) => Promise<Lock | undefined>
+  readonly takeAtOnce: (demand: Demand) => Promise<Lock | undefined>
   readonly enqueue: (calls: Contention, listsAtOnce: boolean) => Promise<Lock>
 }
 
@@ -135,7 +134,7 @@ class AcquireCall implements BurstCall {
     })
     // If the session has many concurrent calls, make no attempt, because enqueueing needs fewer outstanding requests.
     if (demand.burst.isTrying && !calls.mustEnqueue && calls.count <= Math.min(permits, longQueueMin))
-      this.attempt = takeAtOnce(demand, calls.count === 1).then(
+      this.attempt = takeAtOnce(demand).then(
         (lease) => (this.#lease = lease),
         // After an error, enqueue: the wait queue outlasts an outage, and meets any lasting error again.
         () => undefined,

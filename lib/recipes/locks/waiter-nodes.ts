@@ -8,8 +8,8 @@ import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { Limiter } from '../../api/waiting/limiter.ts'
 import { throwIfAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
-import { type EarlyWatch, watchEarly } from '../common/early-reads.ts'
 import { deleteOwn } from '../common/nodes.ts'
+import type { OwnWatch } from '../common/own-watch.ts'
 import { createIn } from '../common/parents.ts'
 import { below, nameOf } from '../common/paths.ts'
 import { untilResumed } from '../common/quorum.ts'
@@ -30,7 +30,7 @@ export interface WaiterNode {
   readonly token: bigint
   /** Deletes the node, which unblocks its successor. Never rejects. */
   readonly leave: () => Promise<void>
-  readonly earlyWatch?: EarlyWatch | undefined
+  readonly ownWatch?: OwnWatch | undefined
 }
 
 interface NumberedNode extends WaiterNode {
@@ -52,8 +52,7 @@ export async function createWaiter(...args: Parameters<typeof createSequential>)
 }
 
 interface SequentialOptions extends Partial<Pick<WaiterKind, 'suffix' | 'tag'>> {
-  /** A guess at the sequence number, with which the node is watched in the round trip of its create. */
-  readonly expected?: number | undefined
+  readonly ownWatch?: OwnWatch | undefined
 }
 
 /** Creates an ephemeral sequential node with a unique prefix. On failure, removes any node that was created. */
@@ -63,22 +62,17 @@ export async function createSequential(
   queuePath: string,
   data: Uint8Array | undefined,
   signal: AbortSignal | undefined,
-  { suffix = plain.suffix, tag = '', expected }: SequentialOptions = {},
+  { suffix = plain.suffix, tag = '', ownWatch }: SequentialOptions = {},
 ): Promise<NumberedNode> {
   throwIfAborted(signal)
   if (session.state === 'suspended') await untilResumed(context, session, queuePath, signal)
   const id = tag + context.uniqueName().slice(tag.length)
   try {
     const options = { mode: 'ephemeral-sequential', signal } as const
-    const created = createIn(context, session, queuePath, id + suffix, data, options)
-    const probable =
-      expected === undefined ? undefined : below(queuePath, id + suffix + `${expected}`.padStart(10, '0'))
-    const early = probable === undefined ? undefined : watchEarly(session, probable)
-    const { path, stat } = await created
+    const { path, stat } = await createIn(context, session, queuePath, id + suffix, data, options, ownWatch)
     const sequence = Number(nameOf(path).slice(id.length + suffix.length))
-    // After a wrong guess, the watch still travels with the caller's next read.
-    const earlyWatch = path === probable ? early : early && watchEarly(session, path)
-    return { session, path, sequence, token: stat.czxid, earlyWatch, leave: () => deleteOwn(context, session, path) }
+    const leave = (): Promise<void> => deleteOwn(context, session, path, ownWatch)
+    return { session, path, sequence, token: stat.czxid, ownWatch, leave }
   } catch (error) {
     // Delete the waiter node in case it was created despite the error, or the request is still in flight. An orphaned
     // node would block all later waiters indefinitely.

@@ -45,6 +45,9 @@ type Build = (values: readonly unknown[]) => Record<string, unknown>
 /** The most frequent objects. V8 creates a literal several times faster than it adds fields by computed names. */
 const builders: readonly Build[] = [
   (v) => ({ kind: v[0], id: v[1], result: v[2], zxid: v[3] }),
+  (v) => ({ kind: v[0], id: v[1], result: v[2], zxid: v[3], watched: v[4] }),
+  (v) => ({ path: v[0] }),
+  (v) => ({ path: v[0], isAlone: v[1] }),
   (v) => ({ kind: v[0], id: v[1], read: v[2], consistency: v[3], patient: v[4] }),
   (v) => ({ kind: v[0], id: v[1], operation: v[2], cxid: v[3], answeredThrough: v[4] }),
   (v) => ({

@@ -11,18 +11,11 @@ const oneWayMs = 5
 /** A restarted member accepts calls during its grace period. */
 const join = { ...options, waitFor: 'start' } as const
 
-let pathCount = 0
-
-/** Makes the client's session expect a new path for its next lock. */
-async function lockNewPaths(client: Client): Promise<void> {
-  for (const _ of [1, 2]) await client.withLock(`/new-${++pathCount}`, () => {})
-}
-
 const test = testWith(async () => {
   const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: oneWayMs, max: oneWayMs }, join })
   const remote = fleet.connect<unknown>(options)
   const { client } = remote
-  await fleet.until(lockNewPaths(client))
+  await fleet.until(client.sync())
   const coord = fleet.machine.coord as Coord
   return { fleet, remote, client, coord, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]() }
 })
@@ -38,7 +31,6 @@ describe('a caller that may not read its own node is rejected, and leaves no nod
   for (const [name, call] of Object.entries(calls))
     for (const parents of ['new', 'readable'])
       test(`${name} below ${parents} parents`, async ({ fleet, client, coord }) => {
-        // The third lock on a new path skips its listing.
         for (const path of ['/a', '/b', '/c']) {
           if (parents === 'readable') await fleet.until(coord.create(`${path}/leases`, undefined, { parents: true }))
           assert.equal(await fleet.until(codeOf(call(client, path)), 5000), 'COORD_NO_AUTH')
@@ -48,7 +40,7 @@ describe('a caller that may not read its own node is rejected, and leaves no nod
       })
 })
 
-describe('a session that expects a new path', () => {
+describe('a lock without a listing of its own', () => {
   for (const name of ['0f__lock__', '0f__rlock__', '_c_0f-1e-lock-', '_c_0f-1e-__WRIT__'])
     test(`waits for another library's ${name}`, async ({ fleet, client, coord }) => {
       await fleet.until(coord.create(`/x/${name}`, undefined, { mode: 'ephemeral-sequential', parents: true }))

@@ -142,7 +142,7 @@ describe('the claim operation', () => {
     await fleet.until(queue.take())
     const since = fleet.now
     assert.equal((await fleet.until(queue.take())).value, 1)
-    assert.equal(Math.round((fleet.now - since) / 10), 2)
+    assert.equal(Math.round((fleet.now - since) / 10), 1)
     await fleet.advance(1000)
     assert.equal((await fleet.until(queue.take())).value, 99)
   })
@@ -263,7 +263,7 @@ describe('the claim operation', () => {
     const queue = remote.client.queue('/q')
     const held = await fleet.until(queue.take())
     const failed = Promise.allSettled([queue.tryTake(), queue.tryTake()])
-    await fleet.advance(7)
+    await fleet.advance(3)
     fleet.isolate(remote)
     assert.deepEqual(
       (await fleet.until(failed)).map(({ status }) => status),

@@ -37,17 +37,21 @@ async function start() {
 const test = testWith(start)
 
 describe('a hand-over', () => {
-  test('of a lock takes as long for the last waiter as for the first', async ({ fleet, clients, roundTripsOf }) => {
-    const locks: Promise<Lock>[] = []
-    for (const client of clients) {
-      locks.push(client.lock('/l'))
-      await fleet.advance(50)
-    }
-    const counts: number[] = []
-    for (const [index, next] of locks.slice(1).entries())
-      counts.push(await roundTripsOf(async () => Promise.all([(await locks[index])?.release(), next])))
-    assert.deepEqual(counts, [3, 3, 3, 3])
-  })
+  for (const [waitMs, roundTrips] of [
+    [20, 1],
+    [300, 2],
+  ] as const)
+    test(`of a lock takes ${roundTrips} after waits of ${waitMs} ms`, async ({ fleet, clients, roundTripsOf }) => {
+      const locks: Promise<Lock>[] = []
+      for (const client of clients) {
+        locks.push(client.lock('/l'))
+        await fleet.advance(waitMs)
+      }
+      const counts: number[] = []
+      for (const [index, next] of locks.slice(1).entries())
+        counts.push(await roundTripsOf(async () => Promise.all([(await locks[index])?.release(), next])))
+      assert.deepEqual(counts, Array(4).fill(roundTrips))
+    })
 
   for (const [paths, roundTrips] of [
     ['without commands', 4],

@@ -17,9 +17,8 @@ type Call = (client: Client, id: string) => Promise<unknown>
 const costs: Readonly<Record<string, readonly [commits: number, roundTrips: number, Call]>> = {
   setData: [1, 1, (c) => c.setData('/node', 1)],
   'create with parents': [1, 1, (c, id) => c.create(`/deep/${id}/a`, 1, { parents: true })],
-  lock: [1, 2, (c) => c.lock('/node')],
-  'lock on a new path': [1, 2, (c, id) => c.lock(`/orders/${id}`)],
-  // After two new paths, the session expects further ones.
+  lock: [1, 1, (c) => c.lock('/node')],
+  'lock on a new path': [1, 1, (c, id) => c.lock(`/orders/${id}`)],
   'lock on a new path in a namespace': [1, 1, (c, id) => c.namespace('/app').lock(`/${id}/a`)],
   'withLock on a new path': [2, 2, (c, id) => c.withLock(`/users/${id}`, () => {})],
   'lockAll of two new paths': [2, 2, (c, id) => c.lockAll([`/from/${id}`, `/to/${id}`])],
@@ -34,8 +33,8 @@ const costs: Readonly<Record<string, readonly [commits: number, roundTrips: numb
   'rateLimit.tryTake': [1, 1, (c) => c.rateLimit('limit', { limit: 100, perMs: 1000 }).tryTake('key')],
   'topic.publish on a new path': [1, 1, (c, id) => c.topic(`/rooms/${id}`).publish(1)],
   'queue.put': [1, 1, (c) => c.queue('/queue').put(1)],
-  'queue.take': [1, 2, (c) => c.queue('/queue').take()],
-  'priorityQueue.take': [1, 2, (c) => c.priorityQueue('/urgent').take()],
+  'queue.take': [1, 1, (c) => c.queue('/queue').take()],
+  'priorityQueue.take': [1, 1, (c) => c.priorityQueue('/urgent').take()],
   'jobs.submit': [1, 1, (c) => c.jobs('idle').submit(1)],
   'jobs.counts': [0, 1, (c) => c.jobs('idle').counts()],
   'job.cancel': [1, 1, (c, id) => c.jobs('idle').job(id).cancel()],

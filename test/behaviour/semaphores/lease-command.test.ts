@@ -58,9 +58,9 @@ async function start() {
 describe('the lease operation', () => {
   const test = testWith(start)
 
-  test('takes one entry and one watch per free permit', async ({ client, costOf }) => {
+  test('takes one entry and one call per free permit', async ({ client, costOf }) => {
     const acquire = () => Promise.all(range(10).map(() => client.semaphore('/pools/new', 10).acquire()))
-    assert.deepEqual(await costOf(acquire), { entries: 10, calls: 20 })
+    assert.deepEqual(await costOf(acquire), { entries: 10, calls: 10 })
   })
 
   test('takes about three entries and few reads per contended lease', async ({ clients, costOf }) => {

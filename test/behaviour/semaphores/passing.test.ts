@@ -118,11 +118,11 @@ describe('thirty waiters of one session are served together and in order', () =>
 
 describe('a node that is watched before its handle is returned', () => {
   const takeItem = (client: Client): Promise<Lock> => client.queue('/q').take()
-  // If the state machine chooses the item, the watch follows a round trip after the create.
+  // On ZooKeeper, the watch follows a round trip after the create.
   const takes = [
     ['/s/leases', (client: Client) => client.semaphore('/s', 3).acquire(), 0, 'with commands'],
-    ['/q/items', takeItem, 0, 'without commands'],
-    ['/q/items', takeItem, 2 * oneWayMs, 'with commands'],
+    ['/q/items', takeItem, 2 * oneWayMs, 'without commands'],
+    ['/q/items', takeItem, 0, 'with commands'],
   ] as const
   for (const [parent, take, watchedMs, paths] of takes)
     for (const afterMs of [0, watchedMs + oneWayMs - 1, watchedMs + oneWayMs + 1])
@@ -152,7 +152,7 @@ describe('a take that follows an aborted take', () => {
   // The last abort comes just before a take would resolve.
   for (const [paths, stepMs] of [
     ['without commands', 2.5],
-    ['with commands', 2],
+    ['with commands', 0.95],
   ] as const)
     testAt(paths)(`can be aborted during the cleanup, and keeps the order ${paths}`, async ({ fleet, client }) => {
       const queue = client.queue('/q')

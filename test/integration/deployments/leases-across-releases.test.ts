@@ -1,6 +1,7 @@
 /** The leases that the state machine grants, beside the semaphores of the last release and after a return to it. */
 import assert from 'node:assert/strict'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { connect } from 'embedded-coord/client'
 import { serveClients } from '../../../adapters/clients/index.ts'
 import { joinEnsemble } from '../../../lib/index.ts'
 import { lastRelease, releasedWithClients } from '../../released/build.ts'
@@ -27,6 +28,30 @@ describe('semaphores across releases', () => {
         }
       }
       await Promise.all([coord, client, coord, client, coord, client].map(use))
+    })
+
+  for (const member of ['this', 'the last'])
+    it(`hand over locks and leases between clients of both releases, on a member of ${member} release`, async () => {
+      const old = await releasedWithClients(lastRelease)
+      const serving = member === 'this' ? { joinEnsemble, serveClients } : old
+      await using coord = await serving.joinEnsemble(settings)
+      const { address } = await serving.serveClients(coord, { port: 0 })
+      await using oldClient = await old.connect(address, settings)
+      await using newClient = await connect(address, settings)
+      for (const kind of ['lock', 'lease']) {
+        let holders = 0
+        const use = async (client: typeof newClient): Promise<void> => {
+          for (let round = 0; round < 10; round += 1) {
+            const held = await (kind === 'lock' ? client.lock('/l') : client.semaphore('/s', 1).acquire())
+            assert.equal(++holders, 1)
+            await client.sync()
+            holders -= 1
+            await (round % 2 === 0 ? held.release() : coord.delete(held.path).then(() => client.sync()))
+            assert.equal(held.held, false)
+          }
+        }
+        await Promise.all([oldClient, newClient, oldClient, newClient].map(use))
+      }
     })
 
   it('do not keep the last release from restoring a snapshot that has the result of a lease', async () => {

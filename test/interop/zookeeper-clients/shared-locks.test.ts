@@ -43,10 +43,9 @@ describe('a lock that is shared with another library', () => {
       for (const shared of [false, true]) assert.deepEqual(await overlaps(peer, shared), [false, false])
     })
 
-    it(`excludes ${name} on a new path, whose first lock needs no listing`, async () => {
+    it(`excludes ${name} on a new path`, async () => {
       await using peer = start(port)
       for (const isOursFirst of [true, false]) {
-        for (const order of [1, 2, 3]) await coord.withLock(`/orders/${isOursFirst}-${order}`, () => {})
         await coord.create(path, undefined, { parents: true })
         if (!isOursFirst) await peer.send('acquire')
         const ours = await coord.tryLock(path)

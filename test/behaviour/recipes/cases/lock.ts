@@ -55,7 +55,6 @@ export function lockCases(open: OpenStage): void {
 
     test('has one holder on each of many new paths, and is lost if its node is deleted', async (stage, [a, b]) => {
       for (let order = 0; order < 6; order += 1) {
-        // Both clients come to expect new paths, and the second is wrong.
         const held = await stage.until(a.lock(`/orders/${order}`))
         if (order % 3 === 2) assert.equal(await stage.until(b.tryLock(`/orders/${order}`)), undefined)
         else await stage.until(b.withLock(`/users/${order}`, () => {}))
@@ -121,8 +120,8 @@ export function lockCases(open: OpenStage): void {
         await stage.within(100, () => assert.equal(acquired.length, 1))
         await stage.quiet(100)
         assert.equal(acquired.length, 1)
-        // In real time, the waiter may have been in the middle of its check when the lock was released.
-        assertReads(reads.exists === 2 || (!stage.isVirtual && reads.exists < 2), 'a release wakes one waiter')
+        // The waiter checks at most its predecessor and its own node.
+        assertReads(reads.exists <= 2, 'a release wakes one waiter')
         for (let next = 0; next < count; next += 1) {
           await stage.within(1, () => assert.ok(acquired[next] !== undefined, `waiter ${next} sleeps`))
           await stage.until((acquired[next] as Lock).release())
