@@ -29,11 +29,12 @@ const audience = { percent: 50 }
 
 /** Resolves with the first argument that `start` passes to its callback. The callback runs until its signal aborts. */
 function running<R extends { signal: AbortSignal }, H>(start: (callback: (run: R) => Promise<void>) => H) {
-  return new Promise<{ run: R; handle: H }>((resolve) => {
+  return new Promise<{ run: R; handle: H }>((resolve, reject) => {
     const handle = start((run) => {
       resolve({ run, handle })
       return new Promise((stop) => (run.signal.aborted ? stop() : run.signal.addEventListener('abort', () => stop())))
     })
+    Promise.resolve(handle).catch(reject)
   })
 }
 

@@ -3,46 +3,28 @@
  * covered as soon as it has a step (steps.ts), which packed-walk.test.ts requires.
  */
 import assert from 'node:assert/strict'
-import { memoryHeld } from '../../../benchmarks/growth/memory.ts'
 import { contractOf } from '../../../lib/core/contracts.ts'
 import { lastSteps } from '../../../lib/core/jobs/exempt-steps.ts'
 import { ReplicatedState } from '../../../lib/core/state/apply.ts'
-import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import { estimateSize } from '../../../lib/core/state/size-estimate.ts'
 import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
 import type { Operation, TreeRequest } from '../../../lib/core/tree/operation.ts'
 import { lastContainers, lastEphemerals, overdraftMax } from '../../../lib/core/tree/overdraft.ts'
 import { Random } from '../../../lib/testing/random.ts'
 import { decodeBatch } from '../../../lib/wire/log.ts'
-import { encodeSlice, readRecords } from '../../../lib/wire/stored.ts'
 import { seedsToRun } from '../../support/seeds.ts'
-import { walk } from '../../unit/core/tree/state.ts'
+import { checkpointOf, heapOf, lowered, measure, restore } from './sizes.ts'
 import { takeStep } from './steps.ts'
 import { Writer } from './writer.ts'
 
 /** A restored state may take this many times the heap of the original. */
 const heapMargin = 1.1
-/** One state is too small to be measured. */
-const copies = 40
 
 function writerOf(seed: number): Writer {
   const writer = new Writer(new Random(seed, 'budget walk'))
   writer.holdsPressure = true
   if (seed % 2 === 0) writer.protect()
   return writer
-}
-
-function checkpointOf(state: ReplicatedState): Uint8Array[] {
-  const [frozen, chunks] = [state.freeze(), [] as Uint8Array[]]
-  while (!frozen.isDone) chunks.push(encodeSlice(frozen, 0x1_0000))
-  frozen.release()
-  return chunks
-}
-
-function restore(chunks: readonly Uint8Array[]): ReplicatedState {
-  const restoration = new TreeRestoration()
-  for (const chunk of chunks) readRecords(chunk, restoration)
-  return new ReplicatedState(restoration.finish())
 }
 
 function replay(log: readonly Uint8Array[]): ReplicatedState {
@@ -52,33 +34,6 @@ function replay(log: readonly Uint8Array[]): ReplicatedState {
     state.apply({ zxid, timeMs, clockMs, ended: state.tree.takeEnded(clockMs) }, requests[0] as TreeRequest)
   }
   return state
-}
-
-/** Returns the heap that is freed with a state. */
-async function heapOf(create: () => ReplicatedState): Promise<number> {
-  const states = Array.from({ length: copies }, create)
-  const { heap } = await memoryHeld()
-  states.length = 0
-  return ((heap - (await memoryHeld()).heap) * 2 ** 20) / copies
-}
-
-/** Measures the nodes without the library's counters. The dispatcher's nodes are limited by the workers' capacity. */
-function measure(tree: DataTree) {
-  const size = { bytes: 0, failedChildren: 0, unusedContainers: 0, ephemerals: new Map<bigint, number>() }
-  for (const { path, node } of walk(tree, '/')) {
-    const { mode, ephemeralOwner, dataLength, acl = [] } = node
-    if (/\/steps\/[^/]+\/\+/.test(path) && Buffer.from(node.copyOfData() ?? []).includes('"failedAt"'))
-      size.failedChildren += 1
-    if (mode === 'ephemeral') size.ephemerals.set(ephemeralOwner, 1 + (size.ephemerals.get(ephemeralOwner) ?? 0))
-    else if (/^\/jobs\/.\/(inbox\/.+\/|items\/.+\/run$)|zookeeper_stats$/.test(path)) continue
-    else if (mode !== 'container')
-      size.bytes += acl.reduce((sum, { id }) => sum + Buffer.byteLength(id), 512 + path.length + dataLength)
-    else {
-      size.bytes += dataLength
-      size.unusedContainers += Number(node.creates === 0)
-    }
-  }
-  return size
 }
 
 /** Whether a command has an item that its contract names as work that frees room. */
@@ -92,12 +47,6 @@ function freesRoom(operation: Operation, tree: DataTree): boolean {
     return outcome === 'record' && data.length <= 512 ? 'exemptEntry' : (outcome ?? action ?? '')
   }
   return typeof whenFull === 'object' && items.some((item) => whenFull.freesRoom.includes(kindOf(item)))
-}
-
-function lowered(limits: object, values: object): Disposable {
-  const usual = { ...limits }
-  Object.assign(limits, values)
-  return { [Symbol.dispose]: () => void Object.assign(limits, usual) }
 }
 
 describe('the budgets in a random walk', () => {
