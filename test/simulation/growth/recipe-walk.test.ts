@@ -66,7 +66,7 @@ describe('the budgets in a random walk over the recipes', () => {
       const fill = async () => {
         for (let n = 0; ; n += 1) await coord.create(`/ballast-${n}`, 'b'.repeat(200_000))
       }
-      await ensemble.until(new Promise((isSpent) => coord.jobs('ballast').work(() => fill().catch(isSpent))))
+      await ensemble.until(new Promise((isSpent) => void coord.jobs('ballast').work(() => fill().catch(isSpent))))
       const before = measure(state.tree, ofAcceptedWork).bytes
       for (let step = 0; step < 8; step += 1) await takeStep()
       const added = measure(state.tree, ofAcceptedWork).bytes - before

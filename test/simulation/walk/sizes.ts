@@ -33,8 +33,15 @@ export async function heapOf(create: () => ReplicatedState): Promise<number> {
 /** The dispatcher's nodes are limited by the workers' capacity. */
 const ofDispatcher = /^\/jobs\/.\/(inbox\/.+\/|items\/.+\/run$)|zookeeper_stats$/
 
+interface Size {
+  bytes: number
+  failedChildren: number
+  unusedContainers: number
+  readonly ephemerals: Map<bigint, number>
+}
+
 /** Measures the nodes without the library's counters. */
-export function measure(tree: DataTree, leftOut = ofDispatcher) {
+export function measure(tree: DataTree, leftOut = ofDispatcher): Size {
   const size = { bytes: 0, failedChildren: 0, unusedContainers: 0, ephemerals: new Map<bigint, number>() }
   for (const { path, node } of walk(tree, '/')) {
     const { mode, ephemeralOwner, dataLength, acl = [] } = node
