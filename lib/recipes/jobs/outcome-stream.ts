@@ -95,15 +95,15 @@ export class OutcomeStream {
 
   async #open(parent: string, from: bigint, includeData: boolean): Promise<void> {
     const sink: StreamSink = {
-      onEvents: (events, through) => {
+      onEvents: (events, through, _isMerged, staysPulled) => {
         if (through > this.#position) this.#position = through
         if (!this.#deliver(events, parent.length + 1)) this.#close(true)
-        if (!this.#isClosed) handle.pull()
+        if (!this.#isClosed && staysPulled !== true) handle.pull()
       },
       onEnded: () => this.#close(false),
     }
     const request = { path: parent, recursive: true, includeData, from: zxidFrom(from), createdWith: this.#createdWith }
-    const handle = await this.#context.session.openStream(request, sink)
+    const handle = await this.#context.session.openStream({ ...request, eager: true }, sink)
     this.#handles.push(handle)
     if (this.#isClosed) handle.close()
     else handle.pull()

@@ -24,7 +24,7 @@ interface BufferedChange extends TreeChange {
   readonly zxid: Zxid
 }
 
-type Selector = Pick<StreamRequest, 'path' | 'recursive' | 'includeData'>
+type Selector = Pick<StreamRequest, 'path' | 'recursive' | 'includeData' | 'createdWith'>
 
 /** A node of a buffer's linked list. The last slot is empty and receives the next change. */
 export interface Slot {
@@ -37,11 +37,16 @@ export interface Slot {
 
 /** The estimated size of a buffered change without its path and data. */
 const bytesPerChange = 256
+/**
+ * Buffers are indexed by this many final characters of `createdWith`. Every client of a job queue has its own suffix, so
+ * a job's outcome would otherwise wake the streams of all clients.
+ */
+const suffixLength = 8
 
 const emptySlot = (): Slot => ({ change: undefined, next: undefined, cursors: 0, isEvicted: false })
 const changeSize = ({ path, data }: TreeChange): number => bytesPerChange + path.length + (data?.length ?? 0)
-const selectorKeyOf = ({ path, recursive, includeData }: Selector): string =>
-  `${Number(recursive)}${Number(includeData)}${path}`
+const selectorKeyOf = ({ path, recursive, includeData, createdWith = '' }: Selector): string =>
+  `${Number(recursive)}${Number(includeData)}${JSON.stringify(createdWith)}${path}`
 
 /** The undelivered changes for one path and set of options, shared by all matching streams. `S` is the stream type. */
 export class StreamBuffer<S> {
@@ -126,12 +131,15 @@ export class StreamBuffer<S> {
   }
 }
 
+type BufferIndex<S> = Pick<PathIndex<Set<StreamBuffer<S>>>, 'get' | 'set' | 'delete'>
+
 /** The buffers of all streams of a member. */
 export class StreamBuffers<S> {
   readonly #limits: BufferLimits
   readonly #byKey = new Map<string, StreamBuffer<S>>()
   readonly #byPath = new Map<string, Set<StreamBuffer<S>>>()
   readonly #bySubtree = new PathIndex<Set<StreamBuffer<S>>>()
+  readonly #bySuffix = new Map<string, Set<StreamBuffer<S>>>()
   readonly #total = { bytes: 0 }
 
   constructor(limits: BufferLimits) {
@@ -146,14 +154,14 @@ export class StreamBuffers<S> {
    * Returns the shared buffer for this selector and increments its reference count. The caller must call `release`
    * exactly once.
    */
-  acquire({ path, recursive, includeData }: Selector): StreamBuffer<S> {
-    const selector = { path, recursive, includeData }
+  acquire({ path, recursive, includeData, createdWith }: Selector): StreamBuffer<S> {
+    const selector = { path, recursive, includeData, createdWith }
     const key = selectorKeyOf(selector)
     let buffer = this.#byKey.get(key)
     if (buffer === undefined) {
       buffer = new StreamBuffer(selector, this.#total)
       this.#byKey.set(key, buffer)
-      insert(recursive ? this.#bySubtree : this.#byPath, path, buffer)
+      insert(...this.#placeOf(selector), buffer)
     }
     buffer.users += 1
     return buffer
@@ -164,7 +172,12 @@ export class StreamBuffers<S> {
     if (buffer.users > 0) return
     const { selector } = buffer
     this.#byKey.delete(selectorKeyOf(selector))
-    erase(selector.recursive ? this.#bySubtree : this.#byPath, selector.path, buffer)
+    erase(...this.#placeOf(selector), buffer)
+  }
+
+  #placeOf({ path, recursive, createdWith = '' }: Selector): [index: BufferIndex<S>, key: string] {
+    if (createdWith.length >= suffixLength) return [this.#bySuffix, createdWith.slice(-suffixLength)]
+    return [recursive ? this.#bySubtree : this.#byPath, path]
   }
 
   /** Appends each change to the buffers whose path matches. Returns the streams that were waiting on those buffers. */
@@ -181,6 +194,9 @@ export class StreamBuffers<S> {
       this.#byPath.get(path)?.forEach(append)
       if (type !== 'changed' && path !== '/' && this.#byPath.size > 0) this.#byPath.get(parentOf(path))?.forEach(append)
       for (const buffers of this.#bySubtree.above(path)) buffers.forEach(append)
+      if (type === 'created' && this.#bySuffix.size > 0)
+        for (const buffer of this.#bySuffix.get(path.slice(-suffixLength)) ?? [])
+          if (path.startsWith(buffer.selector.path)) append(buffer)
       if (this.#total.bytes > this.#limits.bytes) this.#shrink()
     }
     return woken
