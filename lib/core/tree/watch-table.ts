@@ -85,10 +85,15 @@ export class WatchTable {
     return this.#listOf(kind).pathsOf(session)
   }
 
+  /** Whether a persistent watch of the session reports the changes of this node. */
+  reportsAlways(session: SessionId, path: string): boolean {
+    return this.#persistent.has(session, path) || this.#recursive.above(path).some((sessions) => sessions.has(session))
+  }
+
   /** Returns the path of a persistent watch of the session that reports the changes of this node. */
   persistentOver(session: SessionId, path: string): string | undefined {
     if (this.#persistent.has(session, path)) return path
-    if (!this.#recursiveOf(path).has(session)) return undefined
+    if (!this.reportsAlways(session, path)) return undefined
     let above = path
     while (!this.#recursive.has(session, above)) above = parentOf(above)
     return above

@@ -13,6 +13,8 @@ export interface Reader {
 }
 
 export const readsPerTurn = 1000
+/** Copying this many bytes counts as one more read. */
+export const bytesPerRead = 10_000
 /** The minimum number of reads that a resumed reader may perform, to amortize the fixed cost of resuming it. */
 const shareMin = 16
 

@@ -64,9 +64,11 @@ describe('a mirror of many siblings', () => {
     onCall<'getNodes', [string, string[]]>(context.session, 'getNodes', () => {
       if (++requests === 1) throw new CoordError('COORD_CONNECTION_LOSS')
     })
-    await fleet.until(client.multi(names.map((name) => ({ type: 'setData', path: `/c/${name}`, data: 'new' }))))
+    // Events would carry smaller values.
+    const data = 'new'.repeat(1000)
+    await fleet.until(client.multi(names.map((name) => ({ type: 'setData', path: `/c/${name}`, data }))))
     await fleet.until(fleet.sleep(5000))
-    assert.deepEqual([requests, names.map((name) => cache.get(name))], [2, names.map(() => 'new')])
+    assert.deepEqual([requests, names.map((name) => cache.get(name))], [2, names.map(() => data)])
   })
 
   it('needs no second round trip per batch for large values', async () => {
