@@ -27,6 +27,12 @@ release_seed=1500000
 tests='npx tsx test/run.ts'
 in_process="$tests --folder unit --folder behaviour"
 
+# These keep the gate within its time. The group release-gate runs without them.
+one_seed='env SEEDS=1'
+two_seeds='env START=3 SEEDS=2'
+skip_long='--skip long-outage'
+skip_mutant_tools='--skip mutant-copy --skip recipe-mutants'
+
 steps_of() {
   case $1 in
     gate)
@@ -35,24 +41,25 @@ steps_of() {
     release-gate)
       # The gate on the full run's version of Node.js, without skips. Other groups repeat only its seeded files.
       needs openssl gcc libc6-dev procps util-linux
-      steps_of gate
+      one_seed='' two_seeds='' skip_long='' skip_mutant_tools='' steps_of gate
       ;;
     gate-unit)
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated npm run test:slow -- --jobs 1 --skip behaviour/ensembles/
-      simulated npm run test:slow -- --jobs 1 behaviour/ensembles/
+      simulated $one_seed npm run test:slow -- --jobs 1 --skip behaviour/ensembles/ $skip_long
+      simulated $one_seed npm run test:slow -- --jobs 1 behaviour/ensembles/
       simulated env MEMBER=remote npm test -- --jobs 1 behaviour/semantics/ behaviour/api/
       ;;
     gate-simulation)
       # The full run covers everything that these steps skip.
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
-        --skip deleted-at-random --skip slow-links
-      simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/
+        --skip deleted-at-random --skip slow-links --skip budget-walk --skip simulation/limits/
+      simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/ $skip_mutant_tools
       simulated npm run test:simulation -- --jobs 1 growth/ --grep @sample
       simulated npm run compare -- --sample
+      simulated $two_seeds npm run test:simulation -- budget-walk
       simulated npm run sim -- library --seed 1 --seeds 3
       simulated env SEEDS=1 npm run test:simulation -- --jobs 1 simulation/lease/ simulation/archive/ deleted-at-random \
         growth/meddling

@@ -1,5 +1,6 @@
 /** A leader hands over if a link keeps losing large frames, and stays if another leader would do no better. */
 import assert from 'node:assert/strict'
+import { seedsToRun } from '../../support/seeds.ts'
 import { startLinkStage } from './link-stage.ts'
 
 const involves =
@@ -23,7 +24,7 @@ function hideGaps({ world }: Awaited<ReturnType<typeof startLinkStage>>, name: s
   }
 }
 
-for (const seed of [1, 2, 3])
+for (const seed of [1, 2, 3].slice(0, seedsToRun(3).length))
   describe(`a bad link, with seed ${seed} @slow`, () => {
     it('lets a newcomer join whose path from the leader loses large frames', async () => {
       await using stage = await startLinkStage({ seed, dataBytes: 100_000 })
