@@ -1,5 +1,6 @@
 /** Without credentials, a listener admits only its own account, and other machines cannot reach it. */
 import assert from 'node:assert/strict'
+import { createHook } from 'node:async_hooks'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -64,6 +65,24 @@ describe('the account of a peer', () => {
     assert.deepEqual(new Set(await Promise.all(pairs.accepted.map(peerAccountOf))), new Set(['own']))
     // The sockets of other tests can make the kernel skip a row, which costs another scan.
     assert.ok(scans >= 1 && scans <= 3, `${scans} scans`)
+  })
+
+  it('does not pause for the length of a stall during a scan', async () => {
+    using pairs = await connections('127.0.0.1', '127.0.0.1', 1)
+    const unlisted = { remoteAddress: '127.0.0.1', remotePort: 1, localAddress: '127.0.0.1', localPort: 1 } as Socket
+    let stallMs = 400
+    using _ = replaced(fs, 'openSync', (original) => (...args) => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, stallMs)
+      stallMs = 0
+      return original(...args)
+    })
+    const delays: number[] = []
+    const hook = createHook({
+      init: (_id, type, _trigger, timer) => type === 'Timeout' && delays.push(Reflect.get(timer, '_idleTimeout')),
+    }).enable()
+    const accounts = await Promise.all([...pairs.accepted, unlisted].map(peerAccountOf)).finally(() => hook.disable())
+    assert.deepEqual(accounts, ['own', 'unknown'])
+    assert.equal(delays[0], 250)
   })
 })
 

@@ -12,7 +12,7 @@ import { buildSync } from 'esbuild'
 import { Children } from '../../support/children.ts'
 import { listenOn } from '../../support/loopback.ts'
 import { skipOrFail } from '../../support/requirements.ts'
-import { replaced } from '../../support/system-faults.ts'
+import { failing, replaced } from '../../support/system-faults.ts'
 import { folderFor } from '../../support/temp-folder.ts'
 
 describe('a table that lists no sockets', () => {
@@ -37,9 +37,10 @@ describe('a table that lists no sockets', () => {
     await (await connect((await serveClients(coord, { port: 0, authenticate: () => ({}) })).address)).close()
   })
 
-  it("is named to the clients of an application's server that listens later", async () => {
+  it("is named to a client without a proof of its account, on an application's server that listens later", async () => {
     await using coord = await joinEnsemble()
     using _ = emptyTable()
+    using _sandbox = failing(fs, 'readlinkSync', 'EACCES', '/proc/self/ns/net')
     const server = createServer()
     await serveClients(coord, { server })
     const connecting = connect(`ws://127.0.0.1:${await listenOn(server)}`).finally(() => server.close())
