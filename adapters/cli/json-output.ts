@@ -20,10 +20,15 @@ import type {
   StatView,
 } from '../../lib/operator/shapes.ts'
 import type { Usage } from '../../lib/operator/usage.ts'
-import type { EntitiesView, OwnerView, QueueView, WorkersView } from '../../lib/operator/work.ts'
-import type { ConfigurationOverview } from '../../lib/recipes/config/overview.ts'
-import type { ScheduleOverview } from '../../lib/recipes/schedules/overview.ts'
-import type { ServiceOverview } from '../../lib/recipes/services/overview.ts'
+import type {
+  ConfigurationView,
+  EntitiesView,
+  OwnerView,
+  QueueView,
+  ScheduleView,
+  ServiceView,
+  WorkersView,
+} from '../../lib/operator/work.ts'
 import type { SnapshotInfo } from '../../lib/runtime/store/snapshot-file.ts'
 import type { CopyCounts } from './copy-tree.ts'
 
@@ -74,17 +79,17 @@ export interface JsonOutput {
   'jobs NAME ID': JobView
   queues: readonly QueueView[]
   'queues PATH': QueueView
-  schedules: readonly ScheduleOverview[]
-  'schedules NAME': ScheduleOverview
+  schedules: readonly ScheduleView[]
+  'schedules NAME': ScheduleView
   workers: readonly WorkersView[]
   'workers PATH': WorkersView
   entities: readonly EntitiesView[]
   'entities PATH': EntitiesView
   'entities PATH owner KEY': KeyOwner
-  services: readonly ServiceOverview[]
-  'services NAME': ServiceOverview
-  config: readonly ConfigurationOverview[]
-  'config PATH': ConfigurationOverview
+  services: readonly ServiceView[]
+  'services NAME': ServiceView
+  config: readonly ConfigurationView[]
+  'config PATH': ConfigurationView
   /** An action on a recipe, such as `jobs NAME retry` or `schedules NAME pause`. */
   ACTION: ChangeReport
   keys: readonly StoreSummary[]

@@ -1,7 +1,6 @@
 /** Formats text for the terminal. Stored data is untrusted, so terminal control characters in it are escaped. */
 import { styleText } from 'node:util'
 import type { Overview, ProcessView } from '../../lib/operator/shapes.ts'
-import type { SchedulePause } from '../../lib/recipes/schedules/schedule-record.ts'
 
 const escapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t', '\\': '\\\\' }
 
@@ -94,9 +93,6 @@ export function ageText({
   const age = staleSince === undefined ? '' : ` from ${durationText(at - staleSince)} ago, at ${timeText(staleSince)}`
   return `this member has no quorum: showing its last known state${age}`
 }
-
-export const pausedText = ({ by = 'an operator', since, reason }: SchedulePause): string =>
-  `paused by ${by} since ${timeText(since)}${reason === undefined ? '' : `: ${reason}`}`
 
 /**
  * Formats a process description for CLI output. For a process that embeds a member, `member` is that member's name. For

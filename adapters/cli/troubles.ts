@@ -1,13 +1,11 @@
-/** Words the problems that the commands note below their tables. */
-import { findTroubles } from '../../lib/operator/troubles.ts'
-import type { WorkList } from '../../lib/operator/work.ts'
-import { durationText, pausedText, plural, safe } from './text.ts'
+/** Formats the troubles that the commands note below their tables. */
+import { troubleText } from '../../lib/operator/run-text.ts'
+import type { Troubled } from '../../lib/operator/work.ts'
+import { safe, timeText } from './text.ts'
 
-/** The table has the count. */
-const waiting = (_count: number, noun: string): string => `${noun}s are waiting`
+/** Returns the texts of a recipe's or group's troubles. */
+export const troubleTexts = ({ troubles }: Troubled): readonly string[] =>
+  troubles?.map((trouble) => troubleText(trouble, timeText)) ?? ['the member must be upgraded to report troubles']
 
-/** Returns a line for each problem, in the same order as the dashboard's overview. */
-export const troubleLines = (work: Partial<WorkList>, now: number): readonly string[] =>
-  findTroubles(work, now, { duration: durationText, plural, waiting, paused: pausedText }).map(({ of, text }) =>
-    safe(`${of}: ${text}`),
-  )
+export const troubleLines = (name: string, recipe: Troubled): readonly string[] =>
+  troubleTexts(recipe).map((text) => safe(`${name}: ${text}`))

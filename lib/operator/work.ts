@@ -2,9 +2,8 @@
 
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { formatSessionId } from '../core/tree/session-id.ts'
-import { findWork } from '../overviews/find.ts'
-import { dispatchedQueues } from '../overviews/job-queues.ts'
-import { listedLayouts, type WorkKind } from '../overviews/layouts.ts'
+import { type Description, describeRecipe, findRecipes, type Troubled } from '../overviews/descriptions.ts'
+import type { WorkKind } from '../overviews/layouts.ts'
 import { isTransient } from '../recipes/common/failures.ts'
 import type { ConfigurationOverview } from '../recipes/config/overview.ts'
 import type { EntitiesOverview, OwnerOverview } from '../recipes/entities/overview.ts'
@@ -16,7 +15,8 @@ import type { TaskOverview, WorkerOverview, WorkersOverview } from '../recipes/w
 import { finderOf, type Part } from './parts.ts'
 import type { PossiblyStale, ProcessView } from './shapes.ts'
 
-export type { ConfigurationOverview, JobsOverview, ScheduleOverview, ServiceOverview, WorkKind }
+export type { Trouble, TroubleKind } from '../recipes/common/troubles.ts'
+export type { JobsOverview, Troubled, WorkKind }
 
 /** Returns the process that owns a session, if known. */
 export type OwnerOf = (session: bigint | undefined) => ProcessView
@@ -24,7 +24,7 @@ export type OwnerOf = (session: bigint | undefined) => ProcessView
 /** `T` with its `session` field replaced by a description of the process that owns the session. */
 type Owned<T> = Omit<T, 'session'> & ProcessView
 
-export interface QueueView extends Omit<QueueOverview, 'items'> {
+export interface QueueView extends Omit<QueueOverview, 'items'>, Troubled {
   /** The first items, in queue order. A taken item has the `session` and process of its consumer. */
   readonly items: readonly (Owned<QueueItemOverview> & { readonly session: string | undefined })[]
 }
@@ -33,7 +33,7 @@ export interface QueueView extends Omit<QueueOverview, 'items'> {
  * The state of a `workers` recipe. Each worker entry includes its process, because the worker name alone is ambiguous
  * when several processes share a member.
  */
-export interface WorkersView extends Omit<WorkersOverview, 'tasks' | 'workers'> {
+export interface WorkersView extends Omit<WorkersOverview, 'tasks' | 'workers'>, Troubled {
   /** The workers, which can be fewer than `workerCount`. */
   readonly workers: readonly Owned<WorkerOverview>[]
   /** The failed tasks, and then the longest-running tasks. */
@@ -41,10 +41,16 @@ export interface WorkersView extends Omit<WorkersOverview, 'tasks' | 'workers'> 
 }
 
 /** A kind of entity, with the process of each owner. */
-export interface EntitiesView extends Omit<EntitiesOverview, 'owners'> {
+export interface EntitiesView extends Omit<EntitiesOverview, 'owners'>, Troubled {
   /** All processes that run the recipe, sorted by address. */
   readonly owners: readonly OwnerView[]
 }
+
+export interface ScheduleView extends ScheduleOverview, Troubled {}
+
+export interface ServiceView extends ServiceOverview, Troubled {}
+
+export interface ConfigurationView extends ConfigurationOverview, Troubled {}
 
 /** An owner of entities. */
 export interface OwnerView extends Omit<OwnerOverview, 'session'> {
@@ -68,13 +74,13 @@ export interface WorkList extends PossiblyStale {
   readonly omitted?: number | undefined
   /** With the option `page`, the number of recipes on all pages. */
   readonly found?: number | undefined
-  readonly jobs: readonly JobsOverview[]
+  readonly jobs: readonly (JobsOverview & Troubled)[]
   readonly queues: readonly QueueView[]
-  readonly schedules: readonly ScheduleOverview[]
+  readonly schedules: readonly ScheduleView[]
   readonly workers: readonly WorkersView[]
   readonly entities: readonly EntitiesView[]
-  readonly services: readonly ServiceOverview[]
-  readonly configurations: readonly ConfigurationOverview[]
+  readonly services: readonly ServiceView[]
+  readonly configurations: readonly ConfigurationView[]
   /** The paths of recipes whose nodes contain data in an unexpected format. Absent if there are none. */
   readonly unreadable?: readonly string[] | undefined
 }
@@ -88,8 +94,6 @@ export interface WorkOptions {
   readonly page?: (Part & { readonly kind: WorkKind }) | undefined
 }
 
-type OverviewOf<K extends WorkKind> = Awaited<ReturnType<(typeof listedLayouts)[K]['listing']['summarize']>>
-
 export const listedMax = 1000
 const limitDefault = 20
 
@@ -98,18 +102,7 @@ export async function workOf(
   { path = '/', limit = limitDefault, page }: WorkOptions,
   ownerOf: OwnerOf,
 ): Promise<WorkList> {
-  const paths: Record<WorkKind, string[]> = {
-    jobs: [],
-    queue: [],
-    schedule: [],
-    entities: [],
-    workers: [],
-    service: [],
-    configuration: [],
-  }
-  const top = `${context.root}${path}`.replace(/(?<=.)\/$/, '')
-  for await (const recipe of findWork(context, top)) paths[recipe.kind].push(recipe.path)
-  paths.jobs = [...new Set([...paths.jobs, ...(await dispatchedQueues(context, top))])]
+  const paths = await findRecipes(context, `${context.root}${path}`.replace(/(?<=.)\/$/, ''))
   const total = Object.values(paths).reduce((sum, { length }) => sum + length, 0)
   const omitted = Object.values(paths).reduce((sum, { length }) => sum + Math.max(0, length - listedMax), 0)
   const found = page && matchesIn(paths[page.kind], page)
@@ -117,11 +110,11 @@ export async function workOf(
     if (page === undefined) return firstOf(paths[kind])
     return kind === page.kind ? (found ?? []).slice(page.from).slice(0, page.limit) : []
   }
-  const all = async <K extends WorkKind>(kind: K): Promise<readonly OverviewOf<K>[]> => {
-    const views: OverviewOf<K>[] = []
+  const all = async <K extends WorkKind>(kind: K): Promise<readonly Description<K>[]> => {
+    const views: Description<K>[] = []
     for (const item of listedOf(kind)) {
       try {
-        views.push((await listedLayouts[kind].listing.summarize(context, item, limit)) as OverviewOf<K>)
+        views.push(await describeRecipe(context, kind, item, limit))
       } catch (error) {
         if (isTransient(error)) throw error
         unreadable.push(item)

@@ -1,4 +1,5 @@
 /** The layouts of all recipes, and the one function that decides which recipe is at a path. */
+
 import { barrierLayout } from '../recipes/barriers/layout.ts'
 import type { ListedLayout, NodeRole, NodeTraits, RecipeLayout, UnlistedLayout } from '../recipes/common/layout.ts'
 import type { NodeReader } from '../recipes/common/node-reader.ts'
@@ -9,6 +10,7 @@ import { entitiesLayout } from '../recipes/entities/layout.ts'
 import type * as recipes from '../recipes/functions.ts'
 import { groupLayout } from '../recipes/groups/layout.ts'
 import { jobsLayout } from '../recipes/jobs/layout.ts'
+import { withRepeatingJobs } from '../recipes/jobs/repeating-jobs.ts'
 import { keyValueLayout } from '../recipes/key-value/layout.ts'
 import { claimLayout, lockLayout, runOnceLayout, semaphoreLayout } from '../recipes/locks/layout.ts'
 import { queueLayout, synchronousQueueLayout } from '../recipes/queues/layout.ts'
@@ -22,10 +24,12 @@ import { workersLayout } from '../recipes/workers/layout.ts'
 export const workKinds = ['jobs', 'queue', 'schedule', 'entities', 'workers', 'service', 'configuration'] as const
 export type WorkKind = (typeof workKinds)[number]
 
+const anyScheduleLayout: typeof scheduleLayout = withRepeatingJobs(scheduleLayout)
+
 export const listedLayouts = {
   jobs: jobsLayout,
   queue: queueLayout,
-  schedule: scheduleLayout,
+  schedule: anyScheduleLayout,
   entities: entitiesLayout,
   workers: workersLayout,
   service: serviceLayout,
@@ -53,7 +57,7 @@ const layoutsByRecipe: Readonly<Record<keyof typeof recipes, (typeof listedLayou
   rateLimit: rateLimitLayout,
   requestRelease: lockLayout,
   runOnce: runOnceLayout,
-  schedule: scheduleLayout,
+  schedule: anyScheduleLayout,
   semaphore: semaphoreLayout,
   services: serviceLayout,
   singleton: lockLayout,

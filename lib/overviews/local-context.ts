@@ -25,6 +25,7 @@ export function localContext(operating: Operating, root = ''): RecipeContext {
     session: readsOf(operating) as RecipeSession,
     root,
     jobQueues: operating.jobQueues,
+    emptiedServices: operating.emptiedServices,
     runTotalsOf: operating.runTotalsOf,
     codec: codecOf(undefined) as RecipeContext['codec'],
     state: 'connected',

@@ -2,19 +2,22 @@
  * Collects metrics on jobs, queues, tasks, sessions and operator changes. A scrape waits briefly for a refresh, and
  * otherwise returns the previously collected values.
  */
+
 import type { RecipeAcl } from '../api/options/recipe-acl.ts'
 import type { RecipeContext } from '../api/recipe-context.ts'
 import { ignoring } from '../base/errors.ts'
 import type { RunTotals } from '../core/jobs/run-totals.ts'
 import { auditLogPath } from '../core/tree/path.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { JobsReading, WorkReading } from '../ports/metrics.ts'
+import type { JobsReading, TroubleReading, WorkReading } from '../ports/metrics.ts'
 import { absolutePath } from '../recipes/common/paths.ts'
 import type { JobsOverview } from '../recipes/jobs/overview.ts'
 import { type QueueOverview, queueOverview } from '../recipes/queues/overview.ts'
 import { countFailed } from '../recipes/workers/overview.ts'
 import { atMost } from '../system/bounded-waits.ts'
+import { describeRecipe, findRecipes } from './descriptions.ts'
 import { allJobs } from './job-queues.ts'
+import { workKinds } from './layouts.ts'
 
 /** The client through which the metrics are read. */
 interface Reader {
@@ -50,7 +53,12 @@ const queuesMax = 100
  * from user data.
  */
 const jobNamesMax = 100
-/** The maximum length of a job queue name that is exported as a metric label. */
+/** The maximum number of troubles with metrics. */
+const troublesMax = 100
+/** Like `pauseFactor` and `pauseMsMax`, for the search for troubles, which visits all recipes. */
+const searchPauseFactor = 100
+const searchPauseMsMax = 300_000
+/** The maximum length of a job queue name or path that is exported as a metric label. */
 const labelLengthMax = 256
 /** The number of items to list in each queue's overview. */
 const itemsMax = 20
@@ -64,9 +72,11 @@ type JobsTotals = Omit<JobsOverview, 'paused'> & { readonly runs?: RunTotals | u
 export interface EnsembleWork {
   readonly jobs: readonly JobsTotals[]
   readonly operatorChangeMs: number
+  /** Absent unless it was requested, or if a member of 0.14.0 has answered. */
+  readonly troubles?: WorkReading['troubles']
 }
 
-export async function ensembleWorkOf(context: RecipeContext): Promise<EnsembleWork> {
+export async function ensembleWorkOf(context: RecipeContext, hasTroubles: boolean = false): Promise<EnsembleWork> {
   const jobs: JobsTotals[] = []
   let others: JobsTotals | undefined
   for (const { paused, ...found } of await allJobs(context, jobNamesMax)) {
@@ -79,7 +89,28 @@ export async function ensembleWorkOf(context: RecipeContext): Promise<EnsembleWo
     else others = others === undefined ? { ...queue, name: othersLabel } : sumOf(others, queue)
   }
   const auditLog = await context.session.exists(auditLogPath).catch(ignoring('COORD_NO_AUTH'))
-  return { jobs: others === undefined ? jobs : [...jobs, others], operatorChangeMs: auditLog?.mtime ?? 0 }
+  return {
+    jobs: others === undefined ? jobs : [...jobs, others],
+    operatorChangeMs: auditLog?.mtime ?? 0,
+    troubles: hasTroubles ? await troublesOf(context) : undefined,
+  }
+}
+
+async function troublesOf(context: RecipeContext): Promise<WorkReading['troubles']> {
+  const paths = await findRecipes(context, absolutePath(context, '/'))
+  const found: TroubleReading[] = []
+  for (const recipe of workKinds)
+    for (const path of paths[recipe].toSorted()) {
+      const troubles = await describeRecipe(context, recipe, path, 1).then(
+        (description) => description.troubles,
+        // The replica's reads fail only if the recipe's data has an unexpected format.
+        () => [{ kind: 'failing', severity: 'error' }] as const,
+      )
+      const label = path.slice(context.root.length, context.root.length + labelLengthMax)
+      for (const { kind, severity } of troubles) found.push({ recipe, path: label, kind, severity })
+    }
+  const distinct = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()]
+  return distinct.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error')).slice(0, troublesMax)
 }
 
 const sumOf = (one: JobsTotals, other: JobsTotals): JobsTotals => ({
@@ -101,13 +132,15 @@ const countersOf = (runs: RunTotals | undefined): Partial<JobsReading> | undefin
   }
 
 export class ObservedWork {
-  readonly #readReplica: () => Promise<EnsembleWork>
+  readonly #readReplica: (hasTroubles: boolean) => Promise<EnsembleWork>
   readonly #clock: Clock
   readonly #queuePaths = new Set<string>()
   #ensemble: EnsembleWork = { jobs: [], operatorChangeMs: 0 }
   #queues: readonly QueueOverview[] = []
   readonly #workersPaths = new Set<string>()
   #failedTasks: WorkReading['failedTasks'] = []
+  #troubles: WorkReading['troubles']
+  #nextSearchAt = 0
   #usesJobs = false
   readonly #openedSessions = new Set<object>()
   /** When `#ensemble` was last refreshed. */
@@ -121,7 +154,7 @@ export class ObservedWork {
   #endWait: (() => void) | undefined
 
   /** `readReplica` reads the member's replica regardless of ACLs. */
-  constructor(clock: Clock, readReplica: () => Promise<EnsembleWork>) {
+  constructor(clock: Clock, readReplica: (hasTroubles: boolean) => Promise<EnsembleWork>) {
     this.#readReplica = readReplica
     this.#clock = clock
     this.#polledAt = clock.now()
@@ -189,6 +222,7 @@ export class ObservedWork {
         return { path, waiting, taken, delayed, oldestSeconds: secondsSince(oldestAt) }
       }),
       failedTasks: this.#failedTasks,
+      troubles: this.#troubles,
       openedSessions: this.#openedSessions.size,
       operatorChangeSeconds: this.#ensemble.operatorChangeMs / 1000,
     }
@@ -204,7 +238,13 @@ export class ObservedWork {
       const context = reader.recipeContext()
       if (this.#usesJobs || this.#isPollDue) {
         this.#polledAt = this.#clock.now()
-        this.#ensemble = await this.#readReplica()
+        const hasTroubles = began >= this.#nextSearchAt
+        this.#ensemble = await this.#readReplica(hasTroubles)
+        if (hasTroubles) {
+          this.#troubles = this.#ensemble.troubles
+          const pauseMs = Math.min((this.#clock.now() - began) * searchPauseFactor, searchPauseMsMax)
+          this.#nextSearchAt = began + Math.max(pollIntervalMs, pauseMs)
+        }
       }
       const queues = [...this.#queuePaths].map((path) =>
         queueOverview(context, path, itemsMax).catch(ignoring('COORD_NO_AUTH')),

@@ -1,33 +1,44 @@
 /** The commands `jobs NAME --groups` and `jobs NAME limit`, which list a queue's groups and change its limits. */
 
 import { limitsText } from '../../../lib/operator/run-text.ts'
-import type { JobGroupStatus } from '../../../lib/recipes/jobs/job-group.ts'
+import { troubleKinds } from '../../../lib/recipes/common/troubles.ts'
+import type { GroupView } from '../../../lib/recipes/jobs/group-troubles.ts'
 import type { JobRate } from '../../../lib/recipes/jobs/job-limits.ts'
 import type { Flags, Invocation } from '../command.ts'
 import { UsageError } from '../exits.ts'
-import { pausedText, safe, table, timeText } from '../text.ts'
+import { safe, table } from '../text.ts'
 import { unitMs } from '../times.ts'
+import { troubleTexts } from '../troubles.ts'
 import { printReport, reasonIn } from './change.ts'
 
 const pageSize = 100
+/** A filter may have to examine every group. */
+const listTimeoutMs = 30_000
 
 export async function groups({ flags, ensemble, json, print, note }: Invocation, name: string): Promise<void> {
+  const kinds = ['any', ...troubleKinds] as const
+  const trouble = kinds.find((kind) => kind === flags['trouble'])
+  if (trouble !== flags['trouble']) throw new UsageError(`--trouble must be one of ${kinds.join(', ')}`)
   const { address } = await ensemble.bestToRead(note)
   const after = flags['after'] as string | undefined
-  const found = await ensemble.request(address, 'jobGroups', name, { after, limit: pageSize })
+  const found = await ensemble.requestWithin(listTimeoutMs, address, 'jobGroups', name, {
+    after,
+    trouble,
+    limit: pageSize,
+  })
   if (json) return print(JSON.stringify(found))
   note(safe(`${name} has ${limitsText(found.limits)}`))
-  if (found.groups.length === 0) return note('there are no groups')
+  if (found.groups.length === 0) return note(`there are no ${trouble === undefined ? '' : 'such '}groups`)
   print(groupTable(found.groups))
   if (found.groups.length === pageSize) note("for the next page, pass the last group's name to --after")
 }
 
-export function groupTable(all: readonly JobGroupStatus[]): string {
-  const rows = all.map(({ name, waiting, running, failed, limits, paused, heldUntil }) => {
+export function groupTable(all: readonly GroupView[]): string {
+  const rows = all.map((group) => {
+    const { name, waiting, running, failed, limits } = group
     const hasLimits = (limits.rate ?? limits.sizeMax) !== undefined
-    const held = heldUntil === undefined ? '' : `retryAfter until ${timeText(heldUntil)}`
     const counts = [waiting, running, failed].map(String)
-    return [name, ...counts, hasLimits ? limitsText(limits) : '', paused === undefined ? held : pausedText(paused)]
+    return [name, ...counts, hasLimits ? limitsText(limits) : '', troubleTexts(group).join('; ')]
   })
   return table(['GROUP', 'WAITING', 'RUNNING', 'FAILED', 'LIMITS', 'STATE'], rows)
 }

@@ -1,21 +1,31 @@
 /** The groups of a job queue: their counts, limits and actions, and links to what holds a job back. */
+
 import type { ComponentChild } from 'preact'
 import { limitsText } from '../../../lib/operator/run-text.ts'
-import type { GroupsView, JobView } from '../answers.ts'
+import type { GroupListOptions, GroupsView, JobView } from '../answers.ts'
 import { hrefIn, jobAddress, withParams } from './address.ts'
-import type { Action } from './context.ts'
-import { clock, count, plural } from './format.ts'
+import { type Action, usePage } from './context.ts'
+import { count, plural } from './format.ts'
 import { html } from './html.ts'
 import { againText, changingJobs } from './job-actions.ts'
-import { alarming, pauseText } from './kind.ts'
+import { alarming } from './kind.ts'
 import { Section } from './section.ts'
 import { usePolled } from './server.ts'
+import { stateCell } from './state.ts'
 import { answered, type Cells, NamePages, Search, table, useStart } from './table.ts'
 
 type Group = GroupsView['groups'][number]
 
 /** A page is short, because the queue's jobs follow it. */
 const pageSize = 20
+
+const filters = {
+  '': 'All groups',
+  any: 'With any trouble',
+  failing: 'Failing',
+  blocked: 'Blocked',
+  paused: 'Paused',
+} as const satisfies Partial<Record<NonNullable<GroupListOptions['trouble']> | '', string>>
 
 const groupHref = (name: string, group: string): string => withParams(hrefIn('jobs', name), { group })
 
@@ -32,17 +42,18 @@ export function Blocker({ name, of: next }: { name: string; of: JobView['next'] 
 
 const hasLimits = (limits: object): boolean => Object.values(limits).some((limit) => limit !== undefined)
 
-export function groupCells({ waiting, running, failed, limits, paused, heldUntil }: Group, now: number): Cells {
-  const hold = heldUntil && `waits until ${clock(heldUntil, now)} (retryAfter)`
-  const stop = paused === undefined ? hold : pauseText(paused, now)
+export function groupCells({ waiting, running, failed, limits }: Group): Cells {
   return {
     Waiting: waiting,
     Running: running,
     Failed: alarming(failed),
     'Own limits': hasLimits(limits) ? limitsText(limits) : undefined,
-    State: stop === undefined ? undefined : html`<span class="warn">${stop}</span>`,
   }
 }
+
+/** The state of a group without troubles. */
+export const groupState = ({ waiting, running }: Group): string =>
+  running > 0 ? 'active' : waiting > 0 ? 'waiting' : 'idle'
 
 export function groupActions(queue: string, { name, waiting, running, failed, paused, heldUntil }: Group): Action[] {
   const of = `group ${name}`
@@ -97,23 +108,34 @@ export function groupActions(queue: string, { name, waiting, running, failed, pa
 /** Lists a queue's limits and groups. Renders nothing if the queue has neither. */
 export function Groups({ name }: { name: string }): ComponentChild {
   const start = useStart()
-  const list = usePolled<GroupsView>('groups', 2000, { name, after: start.after, limit: pageSize + 1 })
+  const { params, setParams } = usePage()
+  const trouble = params.get('trouble') ?? undefined
+  const list = usePolled<GroupsView>('groups', 2000, { name, trouble, after: start.after, limit: pageSize + 1 })
   const { groups = [], limits = {} } = list.value ?? {}
-  if (groups.length === 0 && !hasLimits(limits) && start.typed === '') return undefined
+  if (groups.length === 0 && !hasLimits(limits) && start.typed === '' && trouble === undefined) return undefined
   const next = groups[pageSize]?.name
   const note = hasLimits(limits) ? `the queue has ${limitsText(limits)}` : undefined
   return html`<${Section} title="Groups" note=${note} command=${{ args: ['jobs', name], flags: { groups: true } }}>
     ${(next !== undefined || start.typed !== '') && html`<${Search} list=${start} hint="Jump to a group" />`}
+    <select class="filter" aria-label="Filter the groups" value=${trouble ?? ''}
+      onChange=${(event: Event) => setParams({ trouble: (event.target as HTMLSelectElement).value, start: '' })}>
+      ${Object.entries(filters).map(([value, label]) => html`<option value=${value}>${label}</option>`)}
+    </select>
     ${answered(list, () =>
       table({
         rows: groups.slice(0, pageSize),
         cells: (group, now) => ({
           Group: html`<${GroupLink} name=${name} group=${group.name} />`,
-          ...groupCells(group, now),
+          ...groupCells(group),
+          State: stateCell(group, groupState(group), now),
         }),
         actions: (group) => groupActions(name, group),
         keyOf: (group) => group.name,
-        none: start.typed === '' ? 'No group has jobs.' : 'No group names sort at or after this name.',
+        none: trouble
+          ? 'No matches.'
+          : start.typed === ''
+            ? 'No group has jobs.'
+            : 'No group names sort at or after this name.',
       }),
     )}
     <${NamePages} list=${start} next=${next} />

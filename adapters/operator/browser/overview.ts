@@ -4,7 +4,6 @@
  */
 import type { ComponentChild } from 'preact'
 import type { WorkList } from '../answers.ts'
-import { hrefIn } from './address.ts'
 import { usePage } from './context.ts'
 import { Incidents } from './events.ts'
 import { count, plural } from './format.ts'
@@ -14,8 +13,9 @@ import { alarming, inList } from './kind.ts'
 import { Members } from './members.ts'
 import { figures, Section } from './section.ts'
 import { usePolled } from './server.ts'
+import { colourOf, textOf } from './state.ts'
 import { answered, type Cells } from './table.ts'
-import { type Trouble, troublesOf } from './troubles.ts'
+import { type PlacedTrouble, troublesOf } from './troubles.ts'
 
 /** The maximum number of lines in each list on the Overview page. Other pages show the full lists. */
 const linesMax = 6
@@ -30,13 +30,12 @@ export const Overview = (): ComponentChild => html`
 `
 
 function Work(): ComponentChild {
-  const { now } = usePage()
   const work = usePolled<WorkList>('work', 3000, { limit: inList })
   if (work.value?.total === 0) return undefined
   const { omitted } = work.value ?? {}
   return html`<${Section} title="Work" note=${omitted && `without ${plural(omitted, 'more recipe')}`}>
     ${answered(work, (value) => {
-      const troubles = troublesOf(value, now)
+      const troubles = troublesOf(value)
       return html`
         ${figures(sumsOf(value))}
         <${Troubles} of=${troubles.slice(0, linesMax)} />
@@ -67,10 +66,11 @@ function sumsOf({ jobs, queues, schedules, workers, services }: WorkList): Cells
   }
 }
 
-function Troubles({ of: troubles }: { of: readonly Trouble[] }): ComponentChild {
+function Troubles({ of: troubles }: { of: readonly PlacedTrouble[] }): ComponentChild {
+  const { now } = usePage()
   return html`<ul class="incidents">${troubles.map(
-    ({ view, of, state, text }) => html`<li class="line trouble" key=${`${view} ${of} ${text}`}>
-      <i class=${`dot ${state}`} /><span><a href=${hrefIn(view, of)}>${of}</a> ${text}</span><span class="soft">${view}</span>
+    (trouble) => html`<li class="line trouble" key=${`${trouble.href} ${trouble.text}`}>
+      <i class=${`dot ${colourOf(trouble)}`} /><span><a href=${trouble.href}>${trouble.of}</a> ${textOf(trouble, now)}</span><span class="soft">${trouble.view}</span>
     </li>`,
   )}</ul>`
 }

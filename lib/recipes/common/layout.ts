@@ -5,6 +5,7 @@
  */
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import type { NodeReader } from './node-reader.ts'
+import type { Trouble } from './troubles.ts'
 
 export interface RecipeLayout {
   /** How to recognize the root of the recipe. Undefined if each of its nodes stands alone. */
@@ -44,6 +45,11 @@ export interface Listing<Overview> {
   readonly noun: string
   /** Reads the recipe at an absolute path, with at most `limit` entries in each of its lists. */
   readonly summarize: (context: RecipeContext, path: string, limit: number) => Promise<Overview>
+  /**
+   * Says why the recipe does not do its work, or returns nothing if it is healthy. The result must not depend on the
+   * `limit` of the overview, and its cost must not grow with a backlog.
+   */
+  troubles(overview: Overview, context: RecipeContext, path: string): readonly Trouble[] | Promise<readonly Trouble[]>
 }
 
 /** The names in this description are those of the root's children. */

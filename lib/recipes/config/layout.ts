@@ -2,7 +2,7 @@
 import type { ListedLayout } from '../common/layout.ts'
 import { holdsAny } from '../common/node-reader.ts'
 import { below, nameOf } from '../common/paths.ts'
-import { type ConfigurationOverview, configurationOverview } from './overview.ts'
+import { type ConfigurationOverview, configurationOverview, configurationTroubles } from './overview.ts'
 import { historyName, rollOutName, rollOutOf } from './revision-records.ts'
 
 const ownNames = [historyName, rollOutName]
@@ -16,7 +16,7 @@ export const configurationLayout: ListedLayout<ConfigurationOverview> = {
       (await holdsAny(nodes, path, children, evidence)) ||
       rollOutOf(await nodes.dataOf(below(path, rollOutName))) !== undefined,
   },
-  listing: { noun: 'configuration', summarize: configurationOverview },
+  listing: { noun: 'configuration', summarize: configurationOverview, troubles: configurationTroubles },
   unit: undefined,
   roleOf: (path) => (nameOf(path) === historyName ? 'revisions' : undefined),
 }

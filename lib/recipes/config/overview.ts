@@ -1,8 +1,10 @@
 /** The operator overview of a live configuration: its revisions and any rollout in progress. */
+
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { readNode } from '../common/nodes.ts'
 import { below } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
+import type { Trouble } from '../common/troubles.ts'
 import { rollOutName, rollOutOf } from './revision-records.ts'
 import { type Revision, Revisions } from './revisions.ts'
 import type { RollOutAudience } from './rollout.ts'
@@ -31,4 +33,15 @@ export async function configurationOverview(context: RecipeContext, path: string
       since: candidate?.stat.mtime ?? 0,
     },
   }
+}
+
+export async function configurationTroubles(
+  _: ConfigurationOverview,
+  context: RecipeContext,
+  path: string,
+): Promise<readonly Trouble[]> {
+  const node = await retryAcrossSessions(context, (session) => readNode(session, below(path, rollOutName), {}))
+  if (node === undefined || rollOutOf(node.data) !== undefined) return []
+  const text = `no process can read the rollout in ${below(path, rollOutName)}`
+  return [{ kind: 'failing', severity: 'error', text, since: node.stat.mtime }]
 }

@@ -2,6 +2,7 @@
  * The nodes of the `entities` recipe. They are those of `workers` (workers/workers.ts), with fixed partitions:
  *
  *     <path>/entities                marks the path as a kind of entity
+ *     <path>/entities/<name>         ephemeral: a process whose loads keep failing (load-failures.ts)
  *     <path>/tasks/k-<n>             partition n, which has no value
  *     <path>/workers/<worker>        its name is the address of the process
  *     <path>/inbox/<worker>/k-<n>    the owner rewrites its assignment once, when it begins to serve the keys

@@ -7,6 +7,7 @@
  * An action that waits in `route` can block the very move that it waits for. Only an async context could tell its call
  * from others, and that slows down every promise. So all waiting calls reject shortly before the move would skip `unload`.
  */
+
 import type { DrainSignals } from '../../api/closing/shutdown.ts'
 import { warnOf } from '../../api/events/emit.ts'
 import { yieldIfNeeded } from '../../api/events/slices.ts'
@@ -34,6 +35,7 @@ import type { Worker } from '../workers/worker.ts'
 import { pathsOf, type WorkersPaths } from '../workers/workers-tree.ts'
 import { Directory, type EntityOwner } from './directory.ts'
 import { partitionIds, partitionOf } from './entities-tree.ts'
+import { LoadFailures } from './load-failures.ts'
 import { type PartitionRun, startOwner } from './partition-run.ts'
 import { blockedMs, Residents } from './residents.ts'
 
@@ -144,7 +146,8 @@ export class Entities<E> implements AsyncDisposable {
     this.#context = context
     this.#address = address
     const onBlocked = (): void => rejectWaitersOfAllKinds(context.clock, root)
-    this.#residents = new Residents(context, root, { load, unload, idleMs, onBlocked })
+    const failures = new LoadFailures(context, root, address)
+    this.#residents = new Residents(context, root, { load, unload, idleMs, failures, onBlocked })
     this.#directory = new Directory(context, this.#paths)
     this.#unannounced = new DeduplicatedWarning(
       'COORD_WARN_RETRYING',

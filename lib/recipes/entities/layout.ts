@@ -3,7 +3,7 @@ import type { ListedLayout } from '../common/layout.ts'
 import { below } from '../common/paths.ts'
 import { workersLayout } from '../workers/layout.ts'
 import { markerName, partitionIds } from './entities-tree.ts'
-import { type EntitiesOverview, entitiesOverview } from './overview.ts'
+import { type EntitiesOverview, entitiesOverview, entitiesTroubles } from './overview.ts'
 
 export const entitiesLayout: ListedLayout<EntitiesOverview> = {
   ...workersLayout,
@@ -20,5 +20,5 @@ export const entitiesLayout: ListedLayout<EntitiesOverview> = {
         children.filter((name) => name !== markerName),
       )),
   },
-  listing: { noun: 'kind of entity', summarize: entitiesOverview },
+  listing: { noun: 'kind of entity', summarize: entitiesOverview, troubles: entitiesTroubles },
 }

@@ -4,6 +4,7 @@
  * Invariant: a call starts only in the same tick as a check that its partition is held, and only while its entity is
  * `loaded`. An entity leaves that state before it waits for its calls, so `unload` overlaps with none.
  */
+
 import { textOfError } from '../../api/errors/error-text.ts'
 import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
@@ -18,11 +19,13 @@ import { warnOnce } from '../common/warn-once.ts'
 import type { Held } from '../locks/held.ts'
 import { settleMs } from '../locks/wait-diagnostics.ts'
 import { partitionOf } from './entities-tree.ts'
+import type { LoadFailures } from './load-failures.ts'
 
 export interface Lifecycle<E> {
   readonly load: (key: string, run: Held) => E | PromiseLike<E>
   readonly unload: (entity: E, key: string, run: Held) => unknown
   readonly idleMs: number
+  readonly failures: Pick<LoadFailures, 'add' | 'clear'>
   /** Called if a partition's calls have blocked its hand-over for `blockedMs`. */
   readonly onBlocked: () => void
 }
@@ -121,7 +124,10 @@ export class Residents<E> {
     await new Promise<void>((resolve) =>
       whenAborted(run.signal, () => {
         if (this.#shares.get(partition) === share) this.#shares.delete(partition)
-        if (this.#shares.size === 0) this.#setTimer(undefined)
+        if (this.#shares.size === 0) {
+          this.#setTimer(undefined)
+          this.#lifecycle.failures.clear()
+        }
         // After a loss, running calls must learn of it before another process takes over.
         if (!run.isHandingOver)
           for (const resident of share.residents.values()) if (resident.calls > 0) resident.abort()
@@ -163,17 +169,21 @@ export class Residents<E> {
 
   async #load(resident: Resident<E>): Promise<void> {
     const { key, share } = resident
-    const { load } = this.#lifecycle
+    const { load, failures } = this.#lifecycle
     try {
       // An error must be asynchronous, because the caller is not waiting yet.
       resident.entity = await (async () => load(key, share.run))()
       if (resident.state === 'loading') resident.state = 'loaded'
       this.#remember(resident)
+      failures.clear()
     } catch (error) {
       resident.state = 'unloading'
       share.residents.delete(key)
       // A load that has outlasted the ownership may have failed for that reason, so its calls go to the next owner.
-      if (share.run.held) resident.waiters?.rejectAll(error)
+      if (share.run.held) {
+        resident.waiters?.rejectAll(error)
+        failures.add(error)
+      }
     }
     resident.waiters?.resolveAll()
     resident.waiters = undefined

@@ -1,4 +1,5 @@
 /** The layout of job queues. */
+
 import { isObject } from '../../api/options/checks.ts'
 import { hasCode } from '../../base/errors.ts'
 import { parseLimitName, queueLimitsName } from '../../core/jobs/records/limit-records.ts'
@@ -19,6 +20,7 @@ import { scheduleLayout } from '../schedules/layout.ts'
 import { inboxEvidence } from '../workers/layout.ts'
 import { jobsPathsOf } from './jobs-tree.ts'
 import { type JobsOverview, jobsAt } from './overview.ts'
+import { jobsTroubles } from './troubles.ts'
 
 const ownNames = Object.values(jobsPathsOf('/')).map(nameOf).filter(Boolean)
 
@@ -72,7 +74,7 @@ async function isAt(nodes: NodeReader, path: string, children: readonly string[]
 
 export const jobsLayout: ListedLayout<JobsOverview> = {
   root: { hint: { parent: 'jobs' }, ownNames, isAt },
-  listing: { noun: 'job queue', summarize: jobsAt },
+  listing: { noun: 'job queue', summarize: jobsAt, troubles: jobsTroubles },
   // Assignments belong to the sessions of workers, and the state machine deletes step histories with their jobs. A
   // restore pauses the queue, so its workers may keep running.
   unit: { recordsProgress: true, leftOut: ['inbox', 'steps'], versioned: ['items'], userFolders: [] },

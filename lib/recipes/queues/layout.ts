@@ -2,7 +2,7 @@
 import { type ListedLayout, noRole, ordinaryNodes, type UnlistedLayout } from '../common/layout.ts'
 import { areAmong, areEmptyFolders, holdsAny } from '../common/node-reader.ts'
 import { nameOf } from '../common/paths.ts'
-import { type QueueOverview, queueOverview } from './overview.ts'
+import { type QueueOverview, queueOverview, queueTroubles } from './overview.ts'
 import { isDelayed, isItem, queuePathsOf } from './queue-tree.ts'
 
 const ownNames = Object.values(queuePathsOf('/')).map(nameOf)
@@ -19,7 +19,7 @@ export const queueLayout: ListedLayout<QueueOverview> = {
       return children.length > 1 && areAmong(children, ownNames) && areEmptyFolders(nodes, path, folders)
     },
   },
-  listing: { noun: 'queue', summarize: queueOverview },
+  listing: { noun: 'queue', summarize: queueOverview, troubles: queueTroubles },
   unit: { recordsProgress: false, leftOut: [], versioned: ['items'], userFolders: ['line', 'taken'] },
   roleOf: noRole,
 }

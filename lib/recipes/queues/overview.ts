@@ -4,6 +4,7 @@ import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { minOf } from '../../base/arrays.ts'
 import { countIn, listChildren, statsIn } from '../common/parents.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
+import { longWait, type Trouble, waitingText } from '../common/troubles.ts'
 import { isWaiter } from '../locks/contenders.ts'
 import { hasLongSequence, listInOrder } from './item-order.ts'
 import { attemptsOf, delayedOf, isDelayed, isItem, itemIdOf, queuePathsOf } from './queue-tree.ts'
@@ -85,6 +86,17 @@ export function queueOverview(context: RecipeContext, path: string, limit: numbe
       items: [...first, ...rest].slice(0, limit),
     }
   })
+}
+
+export function queueTroubles(queue: QueueOverview, { clock }: RecipeContext): readonly Trouble[] {
+  const { waiting: count, taken, consumers, oldestAt: since } = queue
+  if (count === 0) return []
+  const waiting = waitingText(count, 'item')
+  if (taken + consumers === 0)
+    return [{ kind: 'unattended', severity: 'warning', text: `${waiting}, but there are no consumers`, count, since }]
+  if (since === undefined || clock.wallNow() - since <= longWait.ms) return []
+  const text = `${waiting}, and the oldest has been due for ${longWait.text}`
+  return [{ kind: 'blocked', severity: 'warning', text, count, since }]
 }
 
 async function firstItems(session: RecipeSession, items: string, limit: number, start?: string): Promise<string[]> {

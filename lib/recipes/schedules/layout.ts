@@ -2,7 +2,7 @@
 import type { ListedLayout } from '../common/layout.ts'
 import { isRecipeFolder } from '../common/node-reader.ts'
 import { below } from '../common/paths.ts'
-import { type ScheduleOverview, scheduleOverview } from './overview.ts'
+import { type ScheduleOverview, scheduleOverview, scheduleTroubles } from './overview.ts'
 import { scheduleIn } from './schedule-record.ts'
 
 const isRecordPath = (path: string): boolean => /\/schedules?\/[^/]+\/record$/.test(path)
@@ -18,7 +18,7 @@ export const scheduleLayout: ListedLayout<ScheduleOverview> = {
       return isRecordPath(record) && isRecipeFolder(nodes, path)
     },
   },
-  listing: { noun: 'schedule', summarize: scheduleOverview },
+  listing: { noun: 'schedule', summarize: scheduleOverview, troubles: scheduleTroubles },
   unit: { recordsProgress: true, leftOut: [], versioned: [], userFolders: [] },
   roleOf: (path, { data }) => (isRecordPath(path) && scheduleIn(data) !== undefined ? 'effect' : undefined),
 }

@@ -30,7 +30,20 @@ export interface FiringRecord {
   readonly error?: string | undefined
 }
 
+/**
+ * The state of the job that a firing of a repeating job has submitted. `retrying` means that an attempt has failed,
+ * `replaced` that the next firing found it waiting, and `ended` that it was cancelled or that its outcome has expired.
+ */
+export interface FiredJob {
+  readonly state: (typeof jobStates)[number]
+  readonly error?: string | undefined
+}
+
+const jobStates = ['waiting', 'running', 'retrying', 'done', 'failed', 'replaced', 'ended'] as const
+
 interface StoredFiring extends FiringRecord {
+  /** For a repeating job, how its job had fared when the next firing began. */
+  readonly job?: FiredJob | undefined
   /** Whether a process that took over the schedule has already reported this run as unfinished. */
   readonly isReported?: boolean | undefined
 }
@@ -107,6 +120,7 @@ const firing = object<StoredFiring>({
   outcome: oneOf('running', 'done', 'failed'),
   error: optional(longName),
   isReported: optional(boolean),
+  job: optional(object<FiredJob>({ state: oneOf(...jobStates), error: optional(longName) })),
 })
 const record = object<StoredRecord>({
   through: moment,
@@ -218,4 +232,13 @@ export function withChange(record: ScheduleRecord, scheduledAt: string, change: 
     stored.scheduledAt === scheduledAt ? { ...stored, ...change } : stored,
   )
   return { ...record, firings }
+}
+
+/** Records the end of the last firing's job, which the next firing is about to replace. */
+export function withJobEnd(record: ScheduleRecord, { state, error }: FiredJob): ScheduleRecord {
+  const isUnfinished = state === 'waiting' || state === 'running'
+  const end = error !== undefined ? 'failed' : isUnfinished ? 'replaced' : state
+  return withChange(record, record.firings.at(-1)?.scheduledAt ?? '', {
+    job: { state: end, error: error?.slice(0, 200) },
+  })
 }

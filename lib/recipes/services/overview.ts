@@ -6,6 +6,7 @@ import { fromJson } from '../common/json.ts'
 import { listChildren, readChildren } from '../common/parents.ts'
 import { isUniqueName, nameOf } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
+import { shortageOf, type Trouble } from '../common/troubles.ts'
 import { drainsIn } from './drains.ts'
 import { instanceOf, type ServiceInstance } from './service-instance.ts'
 
@@ -50,4 +51,11 @@ export function serviceOverview(context: RecipeContext, path: string, limit: num
     const draining = instances.filter((instance) => instance.draining).length
     return { path, name: nameOf(path), total: instances.length, draining, instances: instances.slice(0, limit) }
   })
+}
+
+export function serviceTroubles({ total, draining }: ServiceOverview): readonly Trouble[] {
+  const shortage = shortageOf('instances', total, draining)
+  return shortage === undefined
+    ? []
+    : [{ kind: 'unattended', severity: 'error', text: `takes no requests: ${shortage}` }]
 }

@@ -12,7 +12,7 @@ import {
 } from '../common/node-reader.ts'
 import { isUniqueName, nameOf, parentOf } from '../common/paths.ts'
 import { closedIdle } from './inboxes.ts'
-import { type WorkersOverview, workersOverview } from './overview.ts'
+import { type WorkersOverview, workersOverview, workersTroubles } from './overview.ts'
 import { isKeyed, pathsOf } from './workers-tree.ts'
 
 const ownNames = Object.values(pathsOf('/')).map(nameOf).filter(Boolean)
@@ -52,7 +52,7 @@ async function isAt(nodes: NodeReader, path: string, children: readonly string[]
 
 export const workersLayout: ListedLayout<WorkersOverview> = {
   root: { hint: { children: ['tasks', 'inbox', 'partition'] }, ownNames, isAt },
-  listing: { noun: 'task list', summarize: workersOverview },
+  listing: { noun: 'task list', summarize: workersOverview, troubles: workersTroubles },
   // Assignments belong to the sessions of workers.
   unit: { recordsProgress: false, leftOut: ['inbox'], versioned: ['tasks'], userFolders: ['workers'] },
   roleOf: noRole,

@@ -8,6 +8,7 @@ import { fromJson } from '../common/json.ts'
 import { type Child, childCount, listChildren, readAll, readChildren, readPaths, statsIn } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
+import { counted, naming, type Trouble, withError, workerShortage } from '../common/troubles.ts'
 import {
   assignmentOf,
   failureOf,
@@ -23,12 +24,14 @@ import {
 export interface WorkersOverview extends JobCounts {
   /** The path of the task list. */
   readonly path: string
+  /** The number of partitions that keep failing. They also count as waiting or running. Absent if it is 0. */
+  readonly failing?: number
   /** The number of workers. `workers` may list fewer. */
   readonly workerCount: number
   /** The number of those that take no new tasks. */
   readonly draining: number
   readonly workers: readonly WorkerOverview[]
-  /** Permanently failed tasks, followed by the longest-running tasks, up to the limit. */
+  /** Permanently failed tasks, then failing partitions, and then the longest-running tasks, up to the limit. */
   readonly tasks: readonly TaskOverview[]
 }
 
@@ -40,8 +43,11 @@ export interface WorkerOverview extends WorkerStatus {
 export interface TaskOverview {
   /** The id of the task or job. */
   readonly id: string
-  /** `cancelled` means that the task was cancelled but its function is still running. */
-  readonly state: 'running' | 'cancelled' | 'failed'
+  /**
+   * `cancelled` means that the task was cancelled but its function is still running. `failing` is a partition that
+   * keeps failing.
+   */
+  readonly state: 'running' | 'cancelled' | 'failed' | 'failing'
   /** The name of the worker that runs the task. */
   readonly worker: string | undefined
   /** The session id of the process that runs the task, if known. */
@@ -62,7 +68,9 @@ export function workersOverview(context: RecipeContext, path: string, limit: num
     const paths = pathsOf(path)
     // As in `workers.status()`, a task waits if its worker has given it up or is gone. If the last worker has died,
     // no master is left to clear its inbox.
-    const held = (await assignmentsIn(session, paths)).filter(
+    const assignments = await assignmentsIn(session, paths)
+    const failing = await failingPartitions(context, session, paths, assignments)
+    const held = assignments.filter(
       ({ session: owner, data, stat }) => owner !== undefined && !assignmentOf(data, stat).free,
     )
     const [all = 0, failed = 0, workerCount = 0] = await Promise.all(
@@ -76,10 +84,22 @@ export function workersOverview(context: RecipeContext, path: string, limit: num
       return { id, ...worker, tasks: inboxes.get(id)?.numChildren ?? 0, session: stat.ephemeralOwner }
     })
     const tasks: TaskOverview[] = [...(await failuresIn(session, paths, limit))]
-    pushAll(tasks, await tasksOf(session, paths, held.slice(0, limit - tasks.length)))
+    pushAll(tasks, failing.slice(0, limit - tasks.length))
+    const failingIds = new Set(failing.map(({ id }) => id))
+    const others = held.filter(({ name }) => !failingIds.has(name))
+    pushAll(tasks, await tasksOf(session, paths, others.slice(0, limit - tasks.length)))
     // Permanently failed tasks keep their task nodes, so subtract them from the waiting count.
     const counts = { waiting: Math.max(0, all - held.length - failed), running: held.length, failed }
-    return { path, ...counts, workerCount, draining: await countDraining(session, paths.workers), workers, tasks }
+    const draining = await countDraining(session, paths.workers)
+    return {
+      path,
+      ...counts,
+      ...(failing.length > 0 && { failing: failing.length }),
+      workerCount,
+      draining,
+      workers,
+      tasks,
+    }
   })
 }
 
@@ -90,19 +110,56 @@ export async function countDraining(session: RecipeSession, parent: string): Pro
   return workers.filter(({ data, stat }) => workerOf(data, stat).isDraining).length
 }
 
-/** A partition counts as failed from this many failures in a row, which take about 80 s. */
-const failedAfter = 10
+/** A partition is failing from this many failures in a row, which take about 80 s, or this many crashes of its worker. */
+const failingAfter = { failures: 10, crashes: 3 } as const
+
+async function failingPartitions(
+  { clock }: RecipeContext,
+  session: RecipeSession,
+  paths: WorkersPaths,
+  known?: readonly StoredAssignment[],
+): Promise<readonly TaskOverview[]> {
+  if ((await session.exists(paths.partition)) === undefined) return []
+  return (known ?? (await assignmentsIn(session, paths))).flatMap(({ name: id, session: owner, data, stat }) => {
+    const assignment = assignmentOf(data, stat)
+    const { free, revoked, streak, crashes = 0, attempt: attempts, name: worker } = assignment
+    const isCrashing = crashes >= failingAfter.crashes
+    const isFailing = free
+      ? streakAfter(assignment) >= failingAfter.failures
+      : !revoked && (streak >= failingAfter.failures || isCrashing) && clock.wallNow() - stat.ctime < steadyMs
+    const error = assignment.error ?? assignment.lastError ?? (isCrashing ? 'its worker keeps crashing' : undefined)
+    const task = { id, state: 'failing', worker, session: owner, attempts, error, since: stat.mtime } as const
+    return isFailing ? [task] : []
+  })
+}
 
 /** Counts the tasks that have failed permanently, and the partitions that keep failing. */
-export async function countFailed({ session, clock }: RecipeContext, path: string): Promise<number> {
-  const paths = pathsOf(path)
-  const assignments = (await session.exists(paths.partition)) === undefined ? [] : await assignmentsIn(session, paths)
-  const failing = assignments.filter(({ data, stat }) => {
-    const assignment = assignmentOf(data, stat)
-    if (assignment.free) return streakAfter(assignment) >= failedAfter
-    return !assignment.revoked && assignment.streak >= failedAfter && clock.wallNow() - stat.ctime < steadyMs
+export async function countFailed(context: RecipeContext, path: string): Promise<number> {
+  const [{ session }, paths] = [context, pathsOf(path)]
+  return (await failingPartitions(context, session, paths)).length + (await childCount(session, paths.failed))
+}
+
+export function workersTroubles(
+  { waiting, failed, failing = 0, workerCount, draining }: WorkersOverview,
+  context: RecipeContext,
+  path: string,
+): Promise<readonly Trouble[]> {
+  const failure = (count: number, headline: string, tasks: readonly TaskOverview[]): Trouble => {
+    const culprits = tasks.slice(0, 1).map(({ id, error }) => withError(id, error))
+    return { kind: 'failing', severity: 'error', text: naming(headline, culprits, count), count }
+  }
+  return retryAcrossSessions(context, async (session) => {
+    const paths = pathsOf(path)
+    const troubles = [...workerShortage('task', waiting, workerCount, draining)]
+    if (failed > 0)
+      troubles.push(failure(failed, `${counted(failed, 'task')} failed`, await failuresIn(session, paths, 1)))
+    if (failing === 0) return troubles
+    const partitions = (await failingPartitions(context, session, paths)).toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    return [
+      ...troubles,
+      failure(failing, `${counted(failing, 'partition keeps', 'partitions keep')} failing`, partitions),
+    ]
   })
-  return failing.length + (await childCount(session, paths.failed))
 }
 
 async function failuresIn(

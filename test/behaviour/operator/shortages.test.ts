@@ -7,7 +7,7 @@ import { advanceUntil } from '../../support/until.ts'
 
 /** Lists the problems from one child item per recipe, so that only a member's counts can reveal them. */
 const problemsOf = async (operator: Operator): Promise<string[]> =>
-  troublesOf(await operator.work({ limit: 1 }), operator.overview().at).map(({ of, text }) => `${of} ${text}`)
+  troublesOf(await operator.work({ limit: 1 })).map(({ of, text }) => `${of} ${text}`)
 
 describe('a shortage', () => {
   it('of instances is reported once the last one drains', async () => {

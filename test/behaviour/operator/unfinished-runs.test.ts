@@ -30,7 +30,7 @@ describe('the last run of a schedule @slow', () => {
         const [schedule] = work.schedules
         assert.deepEqual([schedule?.firings.at(-1)?.outcome, schedule?.unfinished], ['running', expected])
         assert.equal(schedule?.firings.at(-1)?.state, expected === 'interrupted' ? 'unknown' : 'running')
-        const shown = JSON.stringify(troublesOf(work, Date.now()))
+        const shown = JSON.stringify(troublesOf(work))
         assert.equal(/outcome of the last run is unknown/.test(shown), expected === 'interrupted')
         if (!crashes) ensemble.crash(runner)
       }))

@@ -51,7 +51,7 @@ describe('embedded-coord jobs', () => {
     await coord.namespace('/shop').jobs('reports').submit(1)
     const { out, error } = await cli(['jobs'])
     assert.match(out, /^JOBS .*OLDEST\nmails +1 +0 +2 +0 +\d.*\n\/shop\/jobs\/reports +1 +0 +0 +0 /)
-    assert.match(error, /mails: jobs are waiting, but there are no workers/)
+    assert.match(error, /mails: \d+ jobs? (is|are) waiting, but there are no workers/)
     const { waiting, failed, failures } = await json<JobsView>('jobs', 'mails')
     assert.deepEqual([waiting, failed, failures.length], [1, 2, 2])
     assert.match(
@@ -247,11 +247,14 @@ describe('embedded-coord jobs', () => {
         /^0 paused the group shop.*resume --group shop/,
       )
       assert.match(await run('pause', '--group', 'shop'), /^0 .*already paused/)
-      assert.match(await run(), /hooks: 1 group is paused/)
+      assert.match(await run(), /hooks: 1 group is paused: \S+ \(paused by /)
       assert.match(await run('retry', '--group', 'shop', '--error', 'unrelated'), /^0 resubmitted: 0/)
       assert.match(await run('retry', '--group', 'shop'), /^0 resubmitted: 1/)
       assert.match(await run('shop-1'), /waiting: its group shop is paused/)
-      assert.match(await run('--groups'), /bank +1 +0 +1 *\nshop +2 +0 +0 +rate 100 per 300 s +paused.*outage/)
+      assert.match(
+        await run('--groups'),
+        /bank +1 +0 +1 +later jobs wait for the failed job bank-1.*\nshop +2 +0 +0 +rate 100 per 300 s +paused.*outage/,
+      )
       assert.match(await run('cancel', '--group', 'bnak'), /^3 /)
       for (const words of [['cancel'], ['limit'], ['limit', '--rate', '10'], ['pause', '--group', '']])
         assert.match(await run(...words), /^64 /, words.join(' '))

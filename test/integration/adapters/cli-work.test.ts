@@ -66,7 +66,7 @@ describe('the CLI', () => {
     assert.match(out, /i-0000000000@\w+ +taken +\S+ m?s +1 +one \(pid \d+\)\n.* +waiting .* 0\n$/)
     assert.equal((await cli('queues', '/mails', 'remove', id)).code, 1)
     await item.done()
-    assert.match((await cli('queues')).error, /\/mails: items are waiting, but there are no consumers/)
+    assert.match((await cli('queues')).error, /\/mails: \d+ items? (is|are) waiting, but there are no consumers/)
 
     const schedule = coord.schedule('report', { everyMs: 3_600_000 }, () => {})
     while (!schedule.isLeader) await new Promise((resolve) => setTimeout(resolve, 10))

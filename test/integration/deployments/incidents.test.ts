@@ -69,7 +69,7 @@ describe('incident diagnosis', () => {
       name: 'caused by a growing queue',
       happens: () => tell(1, 'queue'),
       command: ['queues'],
-      cause: /\/mails +3 .*\n\/mails: items are waiting, but there are no consumers/,
+      cause: /\/mails +3 .*\n\/mails: 3 items are waiting, but there are no consumers/,
       view: ['queues//mails', /Waiting\s+3\s[\s\S]*no consumers/],
       alert: 'CoordWorkWaits',
     },

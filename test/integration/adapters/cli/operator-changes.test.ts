@@ -31,5 +31,6 @@ for (const [kind, join] of Object.entries(members))
     assert.match(await cli('schedules report resume --as-of 1'), /^[14] .*nothing was done/)
     assert.match(await cli('schedules report resume'), /^0 resumed/)
     await schedule.close()
-    assert.match(await cli('schedules'), /report: no process is running this schedule/)
+    const note = kind === 'in a thread' ? 'no process is running this schedule' : 'the member must be upgraded'
+    assert.match(await cli('schedules'), new RegExp(`no process\n.*report: ${note}`))
   })

@@ -259,7 +259,7 @@ describe('the layouts of recipes', () => {
     await coord.workers('/imports').submit(1)
     const cli = (...words: string[]) => runCli(words, { COORD_PEERS: coord.member.address })
     for (const command of ['queues', 'schedules', 'jobs']) assert.doesNotMatch((await cli(command)).text, /\/app/)
-    assert.match((await cli('workers')).text, /\/imports: tasks are waiting, but there are no workers/)
+    assert.match((await cli('workers')).text, /\/imports: 1 task is waiting, but there are no workers/)
     assert.match((await cli('jobs', '/app/jobs/export')).text, /there is no job queue/)
   })
 

@@ -41,7 +41,7 @@ describe('observe with prom-client', () => {
     await coord.create('/a', new Uint8Array(100))
     const samples = await scrape(registry)
     // Job and queue metrics appear only when jobs or queues are in use.
-    for (const { name, type } of metrics.filter((metric) => !/_jobs|_queue|_tasks/.test(metric.name))) {
+    for (const { name, type } of metrics.filter((metric) => !/_jobs|_queue|_tasks|_troubles/.test(metric.name))) {
       const ofMetric = samples.filter((sample) => sample.name === (type === 'histogram' ? `${name}_count` : name))
       assert.ok(ofMetric.length > 0, name)
       for (const { labels } of ofMetric) assert.equal(labels['member'], 'orders-1')
@@ -55,6 +55,22 @@ describe('observe with prom-client', () => {
     assert.equal(sampleOf(samples, 'embedded_coord_sessions_lost_total', { cause: 'stall' }), 0)
     assert.ok(sampleOf(samples, 'embedded_coord_data_bytes') >= 100)
     assert.equal(sampleOf(samples, 'embedded_coord_znodes'), 5)
+  })
+
+  it('exports the trouble of a recipe that this process no longer uses, until it is repaired', async () => {
+    await using ensemble = await createTestEnsemble({ size: 1, seed: 1 })
+    const [coord] = ensemble.coords
+    const registry = observed(coord)
+    const troubles = async () => {
+      await ensemble.advance(11_000)
+      const samples = (await ensemble.until(scrape(registry))).filter(({ name }) => name === 'embedded_coord_troubles')
+      return samples.map(({ labels: { recipe, path, kind, severity }, value }) => [recipe, path, kind, severity, value])
+    }
+    const register = () => ensemble.until(coord.services.register('api', { address: '127.0.0.1', port: 80 }))
+    await ensemble.until((await register()).close())
+    assert.deepEqual(await troubles(), [['service', '/services/api', 'unattended', 'error', 1]])
+    await register()
+    assert.deepEqual(await troubles(), [])
   })
 
   it('follows Prometheus naming conventions and keeps label cardinality bounded', async () => {

@@ -108,28 +108,26 @@ describe('the dashboard', () => {
     assert.deepEqual(addressOf('#jobs/%'), { view: 'jobs', of: undefined })
   })
 
-  it('lists queues with failed jobs or no workers before queues with overdue jobs', () => {
+  it('lists errors before warnings, and then the troubles that affect most work', () => {
     const jobs = { waiting: 0, running: 0, failed: 0, workers: 1, oldestAt: undefined, paused: undefined }
+    const troubled = (name: string, severity: 'error' | 'warning', count: number) => {
+      return { ...jobs, name, troubles: [{ kind: 'failing', severity, text: 'text', count }] } as const
+    }
     const work = {
       ...{ queues: [], schedules: [], workers: [], entities: [], services: [], configurations: [] },
       jobs: [
-        { ...jobs, name: 'fine', waiting: 3, oldestAt: 999_000 },
-        { ...jobs, name: 'slow', waiting: 3, oldestAt: 1000 },
-        { ...jobs, name: 'long', running: 1, oldestAt: 1000 },
-        { ...jobs, name: 'hangs', running: 1, oldestAt: 1_000_000 - 3 * 3_600_000 },
-        { ...jobs, name: 'forgotten', waiting: 3, workers: 0 },
-        { ...jobs, name: 'broken', failed: 2 },
+        { ...jobs, name: 'fine', troubles: [] },
+        troubled('slow', 'warning', 9),
+        troubled('broken', 'error', 2),
+        troubled('forgotten', 'error', 3),
       ],
-      total: 6,
+      unreadable: ['/damaged'],
+      total: 5,
+      stale: true,
     } satisfies WorkList
     assert.deepEqual(
-      troublesOf(work, 1_000_000).map(({ of, state, text }) => [of, state, text]),
-      [
-        ['forgotten', 'bad', '3 jobs are waiting, but there are no workers'],
-        ['broken', 'bad', '2 jobs failed'],
-        ['slow', 'warn', 'the oldest job is 16 min old'],
-        ['hangs', 'warn', 'the oldest job is 3 h old'],
-      ],
+      troublesOf(work).map(({ href }) => href),
+      ['#jobs/forgotten', '#jobs/broken', '#/damaged', '#jobs/slow'],
     )
   })
 })
