@@ -70,6 +70,17 @@ interface Deadline {
   readonly late: () => Error | Promise<Error>
 }
 
+/** What ends a wait. */
+interface Limits {
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+const limits = new WeakMap<AbortSignal, Limits>()
+
+/** Returns the timeout and the caller's signal behind a signal of `withDeadline`. Any other signal stands for itself. */
+export const limitsOf = (signal: AbortSignal | undefined): Limits => (signal && limits.get(signal)) ?? { signal }
+
 /**
  * Calls `run` with a signal that aborts when the timeout elapses or the caller's signal aborts. Rejects with the
  * timeout error or an `AbortError`, respectively.
@@ -83,6 +94,7 @@ export async function withDeadline<T>(
   const timer = clock.setTimer(timeoutMs, expire)
   // `AbortSignal.any` would leak memory on every call if the caller's signal lives as long as the process.
   const release = follow(signal, cut)
+  limits.set(cut.signal, { timeoutMs, signal })
   try {
     return await run(cut.signal, expire)
   } catch (error) {

@@ -9,6 +9,7 @@
  * Invariant: the calls of one session that find no room enqueue in the order of the calls.
  */
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
+import type { Clock } from '../../ports/clock.ts'
 import { abortError, throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { inContext } from '../../system/ambient.ts'
 import { Shared } from '../common/shared.ts'
@@ -25,6 +26,9 @@ import { longQueueMin } from './wait-queue-order.ts'
  * would have to take at least this many permits during that one attempt.
  */
 const roomyPermitsMin = 16
+
+/** For how long after its last call a session expects a contended semaphore to stay contended. */
+const contentionMs = 2000
 
 /** The permits that a session needs on one path, up to the end of a burst. */
 export interface Demand {
@@ -62,8 +66,10 @@ class SessionCalls implements Contention {
   /** The demand of the most recent burst on this path. */
   latest: Demand | undefined
   #queued = 0
+  #endedAt = 0
 
-  noteStarted(burst: Burst): Demand {
+  noteStarted(burst: Burst, clock: Clock): Demand {
+    if (this.mustEnqueue && this.count === 0 && clock.now() - this.#endedAt > contentionMs) this.mustEnqueue = false
     if (this.latest?.burst !== burst)
       this.latest = { burst, queued: this.#queued, unqueued: this.count - this.#queued, size: 0 }
     this.latest.size += 1
@@ -81,14 +87,15 @@ class SessionCalls implements Contention {
     this.mustEnqueue = waiters > free
   }
 
-  noteEnded(wasQueued: boolean, isConnected: boolean): void {
+  noteEnded(wasQueued: boolean, { state, clock }: RecipeContext): void {
     this.count -= 1
     if (wasQueued) this.#queued -= 1
     if (this.count > 0) return
     // This object may stay cached, and the burst's promise would then leak the memory of its caller's async context.
     this.latest = undefined
     // A wait that ends in an outage says nothing about contention.
-    if (!isConnected) this.mustEnqueue = false
+    if (state !== 'connected') this.mustEnqueue = false
+    if (this.mustEnqueue) this.#endedAt = clock.now()
   }
 }
 
@@ -101,12 +108,12 @@ export async function acquireLease(context: RecipeContext, path: string, request
   throwIfAborted(request.signal)
   const { value: calls, leave } = sessionCalls.enter(context.session, path, () => new SessionCalls())
   const [burst, previous] = [Burst.of(context.session), calls.latest?.burst]
-  const call = new AcquireCall(calls, calls.noteStarted(burst), request)
+  const call = new AcquireCall(calls, calls.noteStarted(burst, context.clock), request)
   try {
     burst.add(call, previous)
     return await call.result
   } finally {
-    calls.noteEnded(call.state === 'queued', context.state === 'connected')
+    calls.noteEnded(call.state === 'queued', context)
     leave()
   }
 }

@@ -17,6 +17,7 @@ import { backOff } from '../common/waiting.ts'
 import { watchUntil } from '../common/watch-until.ts'
 import { afterCleanups } from './cleanups.ts'
 import { plain, type WaiterKind } from './contenders.ts'
+import { throughSurge } from './surge.ts'
 import { type EarlySteps, enqueue, hasWaiters } from './wait-queue.ts'
 import type { WaiterNode } from './waiter-nodes.ts'
 
@@ -34,10 +35,22 @@ interface ConsumerSteps<T> extends Pick<WaiterKind, 'tag'>, EarlySteps<T | 'lost
    * because the quota is exhausted, the consumer then polls `takeAtOnce` instead of failing.
    */
   readonly freesSpace?: boolean
+  /** See `AdmittingQueue.keepsCallOrder`. */
+  readonly keepsCallOrder?: boolean
 }
 
 /** Takes a resource immediately if possible, and otherwise waits for it in a wait queue. */
-export async function takeOrWait<T>(
+export function takeOrWait<T>(
+  context: RecipeContext,
+  queuePath: string,
+  signal: AbortSignal | undefined,
+  steps: ConsumerSteps<T>,
+): Promise<T> {
+  const queue = { path: queuePath, kind: plain, keepsCallOrder: steps.keepsCallOrder === true }
+  return throughSurge(context, queue, signal, () => takeOnceAdmitted(context, queuePath, signal, steps))
+}
+
+async function takeOnceAdmitted<T>(
   context: RecipeContext,
   queuePath: string,
   signal: AbortSignal | undefined,
