@@ -28,6 +28,7 @@ export interface FleetOptions {
   readonly clockDrift?: number
   readonly join?: JoinOptions
   readonly durable?: boolean
+  readonly syncMs?: number
   /** Whether all processes share a machine, so that members can detect their deaths. */
   readonly sharesHost?: boolean
   /** How other machines reach the members: as members too, through an exposed transport, or only as clients. */
@@ -143,6 +144,7 @@ export class VirtualFleet implements AsyncDisposable {
     clockDrift = 0,
     join = {},
     durable = false,
+    syncMs = 0,
     sharesHost = false,
     reachedBy,
     limits: inner,
@@ -153,7 +155,7 @@ export class VirtualFleet implements AsyncDisposable {
     this.world = new World({
       seed,
       network: { delayMs: delayMs ?? { min: 0, max: 0 } },
-      syncMs: 0,
+      syncMs,
       clockDrift,
       join: reachedBy === 'members' ? { ...join, secret: 'a secret that is only for this test' } : join,
       sharesHost,
