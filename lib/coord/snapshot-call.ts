@@ -5,6 +5,7 @@ import { checkOptions, textOf } from '../api/options/checks.ts'
 import { withJson } from '../api/results.ts'
 import type { SnapshotFileOptions, SnapshotInfo } from '../runtime/store/snapshot-file.ts'
 import { throwIfAborted } from '../system/aborts.ts'
+import { rejectUrl } from '../system/store-paths.ts'
 import { traced } from '../system/traced.ts'
 
 export async function snapshotCall(
@@ -15,6 +16,7 @@ export async function snapshotCall(
 ): Promise<SnapshotInfo> {
   if (typeof file !== 'string' || file === '')
     throw new TypeError(`file must be the path of a snapshot file, not ${textOf(file)}`)
+  rejectUrl('file', file)
   checkOptions(call, options, ['signal', 'onProgress'])
   const { signal, onProgress } = options
   if (onProgress !== undefined && typeof onProgress !== 'function') throw new TypeError('onProgress must be a function')

@@ -15,10 +15,14 @@ export function requireExactDirectory(option: string, directory: string): void {
     )
 }
 
+/** Call this before anything that quotes `path`, because a URL may have a password or a signature. */
+export function rejectUrl(option: string, path: string, expected = 'the path of a file'): void {
+  if (/^[a-z][a-z\d+.-]+:\/\//i.test(path))
+    throw new TypeError(`${option} must be ${expected}, not the URL ${shown(withoutCredentials(path))}`)
+}
+
 export function requireAbsolute(option: string, directory: string): void {
-  // The messages below would quote the password in a database's URL.
-  if (/^[a-z][a-z\d+.-]+:\/\//i.test(directory))
-    throw new TypeError(`${option} must be an absolute path, not the URL ${shown(withoutCredentials(directory))}`)
+  rejectUrl(option, directory, 'an absolute path')
   requireExactDirectory(option, directory)
   if (!isAbsolute(directory))
     throw new TypeError(

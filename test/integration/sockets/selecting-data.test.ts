@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { ClassicLevel } from 'classic-level'
-import { joinEnsemble } from 'embedded-coord'
+import { joinEnsemble, verifySnapshot } from 'embedded-coord'
 import { s3Archive } from 'embedded-coord/adapters/archive-s3'
 import { postgresArchive, postgresLease } from 'embedded-coord/adapters/bootstrap-postgres'
 import { FileStorage } from 'embedded-coord/adapters/storage-file'
@@ -82,6 +82,15 @@ describe('an option that selects the data', () => {
         await assert.rejects(joinEnsemble({ [name]: `postgres://orders:hunter2@db/orders${end}` }), (error: Error) =>
           /^\w+ must be an absolute path, not the URL "postgres:\/\/db\/orders(\\r)?"$/.test(error.message),
         )
+  })
+
+  it('does not quote the password or the signature of a URL that is taken for a snapshot file', async () => {
+    const url = 'https://ann:hunter2@backups.example/monday?signature=hunter2'
+    const message = /^\w+ must be the path of a file, not the URL "https:\/\/backups.example\/monday"$/
+    await using coord = await joinEnsemble()
+    await assert.rejects(joinEnsemble({ restoreFrom: url, storage: 'memory' }), { message })
+    await assert.rejects(verifySnapshot(url), { message })
+    await assert.rejects(coord.exportSnapshot(url), { message })
   })
 
   it('says where the data may be', async () => {
