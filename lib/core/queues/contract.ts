@@ -2,7 +2,7 @@ import type { AuditedWrite, CommandContract } from '../tree/command-contract.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import { writesOf } from './protocol.ts'
 
-/** A claim or lease is recorded as its transaction. One that has taken nothing has only read. */
+/** A claim, lease or take is recorded as its transaction. One that has taken nothing has only read. */
 function audited(path: string, request: DecisionRequest, answer: DecisionAnswer | undefined): readonly AuditedWrite[] {
   if (answer === undefined) return [{ type: 'create', path, mode: 'ephemeral' }]
   const writes = writesOf(path, request, answer)
@@ -25,6 +25,17 @@ export const claim: CommandContract<'claim'> = {
 
 export const lease: CommandContract<'lease'> = {
   levelOf: () => 12,
+  addedFields: () => 0,
+  createsEphemeral: () => true,
+  whenFull: { freesRoom: [] },
+  confine: (request, rootLength) => ({ ...request, containersAfter: Math.max(request.containersAfter, rootLength) }),
+  revealed: () => [],
+  written: writesOf,
+  audited,
+}
+
+export const take: CommandContract<'take'> = {
+  levelOf: () => 13,
   addedFields: () => 0,
   createsEphemeral: () => true,
   whenFull: { freesRoom: [] },

@@ -1,7 +1,8 @@
 /**
- * The names, limits and transactions that the operations `claim` and `lease` share with the recipes of
- * queues and semaphores. They are part of the log format.
+ * The names, limits and transactions that the operations `claim`, `lease` and `take` share with the recipes of
+ * queues, channels and semaphores. They are part of the log format.
  */
+import { valueOfText } from '../../base/bytes.ts'
 import type { DecisionAnswer, DecisionRequest } from '../tree/decisions.ts'
 import { joinPath } from '../tree/path.ts'
 
@@ -46,6 +47,30 @@ export const claimOf = (root: string, name: string, nonce?: Uint8Array): [Consum
   { type: 'create', path: joinPath(root, `taken/${name}`), mode: 'ephemeral' },
 ]
 
+/** Returns the writes that take a channel's value. The receipt is a container, so that it cannot outlast a dead producer. */
+export const handOverOf = (root: string, name: string): [ConsumerWrite, ConsumerWrite] => [
+  { type: 'delete', path: joinPath(root, `offers/${name}`) },
+  { type: 'create', path: joinPath(root, `receipts/${name}`), mode: 'container' },
+]
+
+/**
+ * The outcome of a `take` operation:
+ *
+ * - `taken`: the consumer has an item or a value, and its waiter is deleted.
+ * - `joined`: the consumer has a new waiter.
+ * - `empty`: nothing is free for the consumer.
+ * - `lost`: the consumer's waiter does not exist.
+ * - `declined`: nothing has changed, and the consumer must use ordinary reads and writes.
+ */
+export type TakeOutcome = 'taken' | 'joined' | 'empty' | 'lost' | 'declined'
+
+/** The length from which a wait queue is crowded, so that a waiter that gives up may pass its turn on. */
+export const crowdMin = 8
+
+/** Whether the data of a waiter says that its call has a timeout or a signal. */
+export const hasLimit = (data: Uint8Array | undefined): boolean =>
+  decoder.decode(data?.subarray(0, 16)) === '{"hasLimit":true'
+
 /** Encodes a semaphore's number of permits as the start of a waiter's or lease's name. */
 export const tagOf = (permits: number): string => Math.min(permits, 0xffff_ffff).toString(16).padStart(8, '0')
 
@@ -74,6 +99,15 @@ export function writesOf(root: string, request: DecisionRequest, answer: Decisio
     waiter === undefined ? [] : [{ type: 'delete', path: joinPath(root, `line/${waiter}`) }]
   if (request.of === 'claim' && answer.of === 'claim' && answer.name !== undefined)
     return [...claimOf(root, answer.name, request.nonce), ...leave(request.waiter)]
+  if (request.of === 'take' && answer.of === 'take') {
+    const { outcome, name = '' } = answer
+    const left = outcome === 'declined' ? [] : leave(request.leaver)
+    if (outcome === 'joined')
+      return [{ type: 'create', path: joinPath(root, `line/${name}`), mode: 'ephemeral', data: request.data }, ...left]
+    if (outcome !== 'taken') return left
+    const taking = request.isChannel ? handOverOf(root, name) : claimOf(root, name, valueOfText(`"${request.id}"`))
+    return [...taking, ...leave(request.waiter), ...left]
+  }
   if (request.of !== 'lease' || answer.of !== 'lease' || answer.token === undefined) return []
   const path = leasePathOf(root, request.id)
   return [{ type: 'create', path, mode: 'ephemeral', data: request.data }, ...leave(request.waiter)]

@@ -85,7 +85,12 @@ export async function createSequential(
 const sweeps = new Shared<RecipeSession, { readonly ids: string[]; readonly turns: Limiter }>()
 
 /** Deletes the sequential node whose name starts with `id`, after a create with an unknown outcome. Never rejects. */
-function deleteByPrefix(context: RecipeContext, session: RecipeSession, queuePath: string, id: string): Promise<void> {
+export function deleteByPrefix(
+  context: RecipeContext,
+  session: RecipeSession,
+  queuePath: string,
+  id: string,
+): Promise<void> {
   const sweep = async (ids: ReadonlySet<string>): Promise<void> => {
     if (ids.size === 0) return
     await retryThroughOutages(context, session, async () => {

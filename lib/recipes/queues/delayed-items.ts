@@ -7,6 +7,7 @@
  * cause early delivery.
  */
 
+import type { WatchListener } from '../../api/options/call-options.ts'
 import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { ignoring } from '../../base/errors.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
@@ -56,7 +57,7 @@ export async function moveDue(
   context: RecipeContext,
   session: RecipeSession,
   paths: QueuePaths,
-  watch: (() => void) | undefined,
+  watch: WatchListener | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Moved> {
   let count = 0

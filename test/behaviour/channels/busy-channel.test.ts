@@ -211,11 +211,12 @@ describe('a busy channel', () => {
     for (const ms of range(16)) {
       await world.warmUp()
       const stop = new AbortController()
-      const calls = Promise.allSettled([to.take({ signal: stop.signal }), from.put(ms, { timeoutMs: 200 })])
+      const put = fleet.sleep(4).then(() => from.put(ms, { timeoutMs: 200 }))
+      const calls = Promise.allSettled([to.take({ signal: stop.signal }), put])
       await fleet.advance(ms)
       stop.abort()
-      const [take, put] = await fleet.until(calls)
-      assert.equal(take.status, put.status)
+      const [take, offer] = await fleet.until(calls)
+      assert.equal(take.status, offer.status)
       outcomes.add(take.status)
     }
     assert.equal(outcomes.size, 2)

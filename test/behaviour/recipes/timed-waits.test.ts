@@ -82,8 +82,11 @@ describe('timeoutMs', () => {
       const [a, b] = ensemble.coords
       const seen = new Set<string>()
       for (let ms = 1; ms < 100; ms += 3) {
-        const put = a.synchronousQueue(`/${ms}`).put(1, { timeoutMs: side === 'put' ? ms : 500 })
-        const take = b.synchronousQueue(`/${ms}`).take({ timeoutMs: side === 'take' ? ms : 500 })
+        // The other side arrives while the timeout elapses.
+        const begin = async (call: string, run: (timeoutMs: number) => Promise<unknown>): Promise<unknown> =>
+          call === side ? run(ms) : ensemble.sleep(40).then(() => run(500))
+        const put = begin('put', (timeoutMs) => a.synchronousQueue(`/${ms}`).put(1, { timeoutMs }))
+        const take = begin('take', (timeoutMs) => b.synchronousQueue(`/${ms}`).take({ timeoutMs }))
         const ends = [put, take].map((call) =>
           call.then(
             () => 'done',

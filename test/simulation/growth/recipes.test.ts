@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { type Coord, joinEnsemble } from 'embedded-coord'
 import { createTestEnsemble } from 'embedded-coord/testing'
 import { Counter } from '../../../lib/recipes/counters/counter.ts'
+import { withoutCommands } from '../../support/without-commands.ts'
 
 /** Counts this client's subsequent `getChildren` calls on `folder`. */
 function countLists(coord: Coord, folder: string): () => number {
@@ -34,6 +35,7 @@ describe('recipe scalability', () => {
   })
 
   it('a synchronous queue delivers a backlog of items in order with a single getChildren() call', async () => {
+    using _ = withoutCommands()
     await using coord = await joinEnsemble()
     const queue = coord.synchronousQueue('/handed')
     const count = 50
@@ -52,6 +54,7 @@ describe('recipe scalability', () => {
   })
 
   it('a synchronous queue does not skip an item when take() fails to read it', async () => {
+    using _ = withoutCommands()
     await using coord = await joinEnsemble()
     const queue = coord.synchronousQueue('/handed')
     const puts = [1, 2, 3].map((value) => queue.put(Uint8Array.of(value)))

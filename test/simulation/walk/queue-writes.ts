@@ -50,3 +50,33 @@ export function claimItem(writer: Writer): void {
   const deleted = random.pick([[...markers, `/queue/items/${name}`], markers, []])
   for (const path of deleted) writer.write({ type: 'delete', path, version: -1 })
 }
+
+/** Takes from the queue or from a channel, as a new consumer or as a waiter, and sometimes for a waiter that gives up. */
+export function takeOrJoin(writer: Writer): void {
+  const { random, tree } = writer
+  const isChannel = random.chance(0.5)
+  const root = isChannel ? '/channel' : '/queue'
+  const offer = { type: 'create', path: '/channel/offers/o-', mode: 'ephemeral-sequential', parents: true } as const
+  if (isChannel && random.chance(0.6)) writer.write({ ...offer, data: bytes(writer.value()), acl: writer.acl() })
+  const [line, offers] = [writer.childrenOf(`${root}/line`), writer.childrenOf('/channel/offers')]
+  const pickWaiter = (): string | undefined => (random.chance(0.4) ? random.pick([...line, 'gone', 'a/b']) : undefined)
+  const waiter = pickWaiter()
+  const answer = writer.decide(root, {
+    of: 'take',
+    isChannel,
+    id: random.pick(['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32), '../..']),
+    data: waiter === undefined ? bytes(random.pick(['{}', '{"hasLimit":true}'])) : undefined,
+    containersAfter: 0,
+    hasMovedDue: random.chance(0.7),
+    passed: [],
+    reserved: random.pick([undefined, 0, 2]),
+    waiter,
+    leaver: waiter && pickWaiter(),
+  })
+  if (answer?.of !== 'take') return
+  writer.outcomes.add(answer.outcome)
+  if (answer.outcome !== 'taken') return
+  if (isChannel) assert.equal(answer.name, offers[0])
+  else assert.equal(tree.find(`/queue/taken/${answer.name}`)?.czxid, answer.token)
+  if (waiter !== undefined) assert.equal(tree.find(`${root}/line/${waiter}`), undefined)
+}

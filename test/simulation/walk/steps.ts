@@ -3,7 +3,7 @@ import { actions } from '../../../lib/core/key-value/protocol.ts'
 import { bytes } from '../../unit/core/tree/fixture.ts'
 import { command, queues, register, report, setLimit, submit, submitChild } from './job-writes.ts'
 import { takeLease } from './lease-writes.ts'
-import { claimItem, putItems } from './queue-writes.ts'
+import { claimItem, putItems, takeOrJoin } from './queue-writes.ts'
 import {
   changeAcl,
   createRoot,
@@ -77,6 +77,7 @@ const frequencies = new Map([
   [addToCounter, 2],
   [putItems, 3],
   [claimItem, 8],
+  [takeOrJoin, 6],
   [takeLease, 4],
   [fillParent, 2],
   [createRoot, 2],
