@@ -125,7 +125,8 @@ export interface EnsembleStatus
 }
 
 /** One member in the output of `status`. */
-export interface MemberStatus extends Pick<Overview, 'address' | 'memory' | 'disk' | 'slowLinkMs' | 'storeStalledMs'> {
+export interface MemberStatus
+  extends Pick<Overview, 'address' | 'memory' | 'disk' | 'slowLinkMs' | 'losesPacketsTo' | 'storeStalledMs'> {
   /** The member's name, or `?` if an unreachable address belongs to no known member. */
   readonly name: string
   /** `leader`, `follower`, `observer`, `looking` (it has no leader) or `unreachable`. */
