@@ -36,6 +36,8 @@ export class VirtualDisk {
   readonly durable: boolean
   /** Returns the duration of a sync in milliseconds. */
   syncMs: () => number
+  /** The bandwidth, which adds to the duration of a sync. */
+  bytesPerMs: number = Number.POSITIVE_INFINITY
   /** While the disk is full, each batch fails and is not written. */
   isFull = false
   /** Called for every sync that fails. */
@@ -194,7 +196,8 @@ export class VirtualDisk {
           else fail('the sync failed after the write: input/output error')
         }
       }
-      const syncMs = this.syncMs()
+      const bytes = batch.reduce((sum, operation) => sum + (operation.type === 'put' ? operation.value.length : 0), 0)
+      const syncMs = this.syncMs() + bytes / this.bytesPerMs
       // With no latency, complete the sync without requiring the test to advance the clock.
       if (syncMs === 0) {
         process.clock.defer(synced)

@@ -53,6 +53,11 @@ export const simulators: Readonly<Record<string, Simulator>> = {
     tests: ['session-order/session-order'],
     seeds: 1,
   },
+  surges: {
+    checks: 'writes keep their order and their outcomes, and are served, when the leader changes during a surge',
+    tests: ['simulation/surges/'],
+    seeds: 2,
+  },
   shop: {
     checks: 'an application of most recipes keeps its books through restarts (one seed per run)',
     tests: ['shop/sample'],

@@ -26,7 +26,7 @@ const returnsValue = ({ action, expected }: KeyCommand): boolean =>
 interface StoreAccess {
   /** Reads the values of at least the first name. */
   read(names: readonly string[]): Promise<readonly ChildValue[]>
-  write(commands: readonly KeyCommand[]): Promise<readonly KeyResult[]>
+  write(commands: readonly KeyCommand[], signal: AbortSignal | undefined): Promise<readonly KeyResult[]>
 }
 
 /** A command, and the value that it is expected to return if that value does not fit into the response. */
@@ -45,9 +45,10 @@ export class LargeValues {
   }
 
   /** Sends a prefix of the commands, and resolves with the results of those that were evaluated, possibly none. */
-  async write(commands: readonly KeyCommand[]): Promise<readonly KeyResult[]> {
-    if (this.areLikely && commands.some(returnsValue)) return await this.#writePredicted(await this.#predict(commands))
-    const results = await this.#store.write(commands)
+  async write(commands: readonly KeyCommand[], signal?: AbortSignal): Promise<readonly KeyResult[]> {
+    if (this.areLikely && commands.some(returnsValue))
+      return await this.#writePredicted(await this.#predict(commands), signal)
+    const results = await this.#store.write(commands, signal)
     this.areLikely ||= results.length < commands.length
     return results
   }
@@ -80,8 +81,8 @@ export class LargeValues {
       values.set(names[index] as string, value === null || value === 'denied' ? undefined : value)
   }
 
-  async #writePredicted(predictions: readonly Prediction[]): Promise<readonly KeyResult[]> {
-    const answers = await this.#store.write(predictions.flatMap(commandsOf))
+  async #writePredicted(predictions: readonly Prediction[], signal?: AbortSignal): Promise<readonly KeyResult[]> {
+    const answers = await this.#store.write(predictions.flatMap(commandsOf), signal)
     const results: KeyResult[] = []
     let next = 0
     for (const prediction of predictions) {

@@ -15,7 +15,7 @@ interface Numberable {
 }
 
 interface UnansweredWrite<T> {
-  readonly request: WriteRequest
+  request: WriteRequest
   readonly call: T
 }
 
@@ -106,6 +106,17 @@ export class ExactlyOnceWrites<T extends Numberable> {
   /** Returns the call of the pending write with this cxid. */
   callOf(cxid: number): T | undefined {
     return this.#unanswered.get(cxid)?.call
+  }
+
+  /** Returns the current operation of the pending write with this cxid. */
+  operationOf(cxid: number): WriteRequest['operation'] | undefined {
+    return this.#unanswered.get(cxid)?.request.operation
+  }
+
+  /** Replaces a pending write's operation. If the log already has the write, its cxid makes the replacement a duplicate. */
+  replace(cxid: number, operation: WriteRequest['operation']): void {
+    const write = this.#unanswered.get(cxid)
+    if (write !== undefined) write.request = { ...write.request, operation }
   }
 
   /** Stops tracking a write after its entry has been applied. */

@@ -16,7 +16,7 @@ class Bench {
     now: () => this.now,
     readIndex: (ready) => this.readIndexes.push(ready),
     onTurn: () => {},
-    isPending: ({ cxid }) => cxid > this.appliedThrough,
+    operationOf: ({ cxid, operation }) => (cxid > this.appliedThrough ? operation : undefined),
   })
 
   write(from: number, through: number, bytes: number): void {
@@ -56,10 +56,25 @@ describe('RequestOutbox', () => {
   it('waits for slow stores, however fast the links are', () => {
     const bench = new Bench()
     bench.write(1, 300, 1_000_000)
+    assert.deepEqual(bench.drain(), [1])
+    bench.appliedThrough = 1
     const { length } = bench.drain()
     assert.ok(length > 16 && length < 40, `${length}`)
-    bench.appliedThrough = length
-    assert.equal(bench.drain()[0], length + 1)
+    bench.appliedThrough += length
+    assert.equal(bench.drain()[0], length + 2)
+  })
+
+  it('sends only what slow stores commit within a share of the request timeout', () => {
+    const bench = new Bench()
+    bench.outbox.setRequestTimeout(10_000)
+    bench.write(1, 300, 1_000_000)
+    const counts = Array.from({ length: 5 }, () => {
+      const { length } = bench.drain()
+      bench.appliedThrough += length
+      bench.now += 2000 * length
+      return length
+    })
+    assert.ok(Math.max(...counts) <= 3, `${counts}`)
   })
 
   it('sends the missing writes first after a gap', () => {
@@ -68,7 +83,9 @@ describe('RequestOutbox', () => {
     bench.drain()
     bench.outbox.forgetUnapplied()
     bench.write(1, 300, 1_000_000)
-    assert.deepEqual(bench.drain().slice(0, 3), [1, 2, 3])
+    assert.deepEqual(bench.drain(), [1])
+    bench.appliedThrough = 1
+    assert.deepEqual(bench.drain().slice(0, 2), [2, 3])
   })
 
   it('lets session requests pass a full window', () => {
