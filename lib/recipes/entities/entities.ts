@@ -13,6 +13,7 @@ import { warnOf } from '../../api/events/emit.ts'
 import { yieldIfNeeded } from '../../api/events/slices.ts'
 import { namesOf, requireKeptMs, textOf } from '../../api/options/checks.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
+import { Admission } from '../../api/waiting/admission.ts'
 import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
 import {
   checkWaitOptions,
@@ -21,7 +22,7 @@ import {
   type WaitOptions,
   waitWithin,
 } from '../../api/waiting/wait-options.ts'
-import { CoordError, throwAfterEffect, withoutCredentials } from '../../base/errors.ts'
+import { CoordError, hasCode, throwAfterEffect, withoutCredentials } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { untilAborted, withDeadline } from '../../system/bounded-waits.ts'
@@ -37,7 +38,7 @@ import { Directory, type EntityOwner } from './directory.ts'
 import { partitionIds, partitionOf } from './entities-tree.ts'
 import { LoadFailures } from './load-failures.ts'
 import { type PartitionRun, startOwner } from './partition-run.ts'
-import { blockedMs, Residents } from './residents.ts'
+import { blockedMs, type Resident, Residents, type Share } from './residents.ts'
 
 export type { EntityOwner }
 
@@ -120,6 +121,8 @@ export class Entities<E> implements AsyncDisposable {
   readonly #address: string
   readonly #residents: Residents<E>
   readonly #directory: Directory
+  /** Limits the loads during a surge. */
+  readonly #admission: Admission
   readonly #unannounced: DeduplicatedWarning
   readonly #cleanups: (() => void)[] = []
   #worker: Worker | undefined
@@ -145,6 +148,7 @@ export class Entities<E> implements AsyncDisposable {
     const { root } = this.#paths
     this.#context = context
     this.#address = address
+    this.#admission = new Admission(context.clock)
     const onBlocked = (): void => rejectWaitersOfAllKinds(context.clock, root)
     const failures = new LoadFailures(context, root, address)
     this.#residents = new Residents(context, root, { load, unload, idleMs, failures, onBlocked })
@@ -201,7 +205,8 @@ export class Entities<E> implements AsyncDisposable {
    * `action` settles. Calls run concurrently. `leaving` aborts when the key must move or is lost, and `action` must then
    * settle soon: after 30 s, the key moves without its `unload`.
    *
-   * `signal` and `timeoutMs` limit only the wait for `load`, or for an `unload` in progress.
+   * `signal` and `timeoutMs` limit only the wait for `load`, or for an `unload` in progress. If most callers give up
+   * on their loads, a call that needs another load may reject at once with `COORD_THROTTLED`.
    *
    * @throws {@link CoordError} `COORD_NOT_OWNER` if this process does not own the key, also after `close`. `action` has
    * then not run. If `action` or `load` throws that code itself, it becomes the cause of a `COORD_LOCK_LOST`.
@@ -218,8 +223,9 @@ export class Entities<E> implements AsyncDisposable {
     for (;;) {
       const share = this.#residents.shareOf(partition)
       if (share === undefined) throw new CoordError('COORD_NOT_OWNER', undefined, { path: this.#paths.root })
-      const resident = this.#residents.residentOf(share, key)
-      if (resident.state === 'loaded') {
+      const resident = share.residents.get(key)
+      if (resident === undefined) await this.#load(share, key, options, deadline)
+      else if (resident.state === 'loaded') {
         resident.calls += 1
         if (attempt !== undefined) attempt.hasRun = true
         try {
@@ -229,10 +235,7 @@ export class Entities<E> implements AsyncDisposable {
         } finally {
           this.#residents.release(resident)
         }
-      }
-      resident.waiters ??= new PromiseQueue()
-      const reason = (): string => `the entity is still ${resident.state}`
-      await this.#wait(resident.waiters, 'use', options, deadline, reason).catch(throwUnrepeatable)
+      } else await this.#waitFor(resident, options, deadline)
     }
   }
 
@@ -361,6 +364,25 @@ export class Entities<E> implements AsyncDisposable {
     checkWaitOptions(call, options)
     throwIfAborted(options.signal)
     return options.timeoutMs === undefined ? undefined : this.#context.clock.now() + options.timeoutMs
+  }
+
+  #load(share: Share<E>, key: string, options: WaitOptions | undefined, deadline: number | undefined): Promise<void> {
+    const mayGiveUp = deadline !== undefined || options?.signal !== undefined
+    const leave = mayGiveUp ? this.#admission.enter(options?.signal) : undefined
+    const loaded = this.#waitFor(this.#residents.add(share, key, mayGiveUp), options, deadline)
+    // This adds no step to the caller's wait, so that later calls for the key cannot overtake it.
+    if (leave !== undefined)
+      loaded.then(
+        () => leave(),
+        (error: unknown) => leave(hasCode(error, 'COORD_TIMEOUT')),
+      )
+    return loaded
+  }
+
+  #waitFor(resident: Resident<E>, options: WaitOptions | undefined, deadline: number | undefined): Promise<void> {
+    resident.waiters ??= new PromiseQueue()
+    const reason = (): string => `the entity is still ${resident.state}`
+    return this.#wait(resident.waiters, 'use', options, deadline, reason).catch(throwUnrepeatable)
   }
 
   /** Only a call that waits needs a timer. */

@@ -20,6 +20,7 @@ import type { Held } from '../locks/held.ts'
 import { settleMs } from '../locks/wait-diagnostics.ts'
 import { partitionOf } from './entities-tree.ts'
 import type { LoadFailures } from './load-failures.ts'
+import { LoadQueue } from './load-queue.ts'
 
 export interface Lifecycle<E> {
   readonly load: (key: string, run: Held) => E | PromiseLike<E>
@@ -94,11 +95,13 @@ export class Residents<E> {
   /** Keeps `unload` out of the async context of the call that happened to start the timer. */
   readonly #onTimer = inContext(() => void this.#unloadIdle())
   readonly #dropped: DeduplicatedWarning
+  readonly #loads: LoadQueue
 
   constructor(context: RecipeContext, root: string, lifecycle: Lifecycle<E>) {
     this.#context = context
     this.#root = root
     this.#lifecycle = lifecycle
+    this.#loads = new LoadQueue(context.clock)
     this.#dropped = new DeduplicatedWarning(
       'COORD_WARN_UNHANDLED_FAILURE',
       `an entity of ${root} has left this process although unload failed, so its last changes may be lost`,
@@ -147,16 +150,27 @@ export class Residents<E> {
     blocked.cancel()
   }
 
-  /** Returns the entity of a held partition, and starts to load it if necessary. */
-  residentOf(share: Share<E>, key: string): Resident<E> {
-    let resident = share.residents.get(key)
-    if (resident === undefined) {
-      resident = new Resident(key, share)
-      share.residents.set(key, resident)
-      resident.waiters = new PromiseQueue()
-      void this.#load(resident)
-    }
+  /** Starts to load an entity of a held partition. If its caller may give up, the load may have to wait for others. */
+  add(share: Share<E>, key: string, mayGiveUp: boolean): Resident<E> {
+    const resident = new Resident(key, share)
+    share.residents.set(key, resident)
+    resident.waiters = new PromiseQueue()
+    if (mayGiveUp) this.#loadInTurn(resident)
+    else void this.#load(resident)
     return resident
+  }
+
+  #loadInTurn(resident: Resident<E>): void {
+    // The first caller begins to wait only after this call.
+    let isDelayed = false
+    const start = (): Promise<void> | undefined => {
+      if (!isDelayed || (resident.share.run.held && resident.waiters?.isEmpty === false)) return this.#load(resident)
+      this.#discard(resident)
+      this.#endLoad(resident)
+      return undefined
+    }
+    this.#loads.add(inContext(start))
+    isDelayed = true
   }
 
   /** Counts the end of a call. */
@@ -177,14 +191,22 @@ export class Residents<E> {
       this.#remember(resident)
       failures.clear()
     } catch (error) {
-      resident.state = 'unloading'
-      share.residents.delete(key)
+      this.#discard(resident)
       // A load that has outlasted the ownership may have failed for that reason, so its calls go to the next owner.
       if (share.run.held) {
         resident.waiters?.rejectAll(error)
         failures.add(error)
       }
     }
+    this.#endLoad(resident)
+  }
+
+  #discard(resident: Resident<E>): void {
+    resident.state = 'unloading'
+    resident.share.residents.delete(resident.key)
+  }
+
+  #endLoad(resident: Resident<E>): void {
     resident.waiters?.resolveAll()
     resident.waiters = undefined
     this.release(resident)

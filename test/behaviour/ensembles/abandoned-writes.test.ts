@@ -52,7 +52,7 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       await using stage = await start(processes, 1000)
       const { fleet, client, clients } = stage
       const lock = await fleet.until(client.lock('/lock'))
-      const written = Promise.all(Array.from({ length: 300 }, () => clients[1]?.setData('/a', data)))
+      const written = Promise.all(Array.from({ length: 300 }, () => (clients[1] as typeof client).setData('/a', data)))
       await fleet.advance(1000)
       assert.ok((await stage.timeOf(lock.release())) < 1000)
       assert.ok((await stage.timeOf(written)) < 5500)

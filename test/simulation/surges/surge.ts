@@ -8,7 +8,7 @@ export interface SurgeOptions {
   /** Three callers are the members themselves. Any other number are remote clients. */
   readonly processes: number
   readonly bytesPerMs?: number
-  readonly requestTimeoutMs?: number
+  readonly requestTimeoutMs?: number | undefined
 }
 
 export interface Load {

@@ -74,7 +74,7 @@ describe('RequestOutbox', () => {
       bench.now += 2000 * length
       return length
     })
-    assert.ok(Math.max(...counts) <= 3, `${counts}`)
+    assert.ok(Math.max(...counts) <= 3, counts.join())
   })
 
   it('sends the missing writes first after a gap', () => {
