@@ -24,6 +24,12 @@ const lease =
 export const scenarios: Readonly<Record<string, Scenario>> = {
   lock: { input: 'holds of 40 ms', prepare: holding(40, lock) },
   'lock-short': { input: 'holds of 2 ms', prepare: holding(2, lock), limitMs: 100 },
+  'lock-slow-disk': {
+    input: 'holds of 40 ms, syncs of 15 ms',
+    prepare: holding(40, lock),
+    limitMs: 400,
+    fleet: { syncMs: 15 },
+  },
   'lock-shared': {
     input: 'every second call is shared, holds of 40 ms',
     prepare(scene) {

@@ -144,9 +144,11 @@ class Admission {
   /** Adapts the window to the outcome of a caller that has been admitted. */
   noteEnded({ context, limitMs, admittedAt }: Caller, isServed: boolean): void {
     if (admittedAt === undefined) return
-    const isQuick = context.clock.now() - admittedAt < limitMs / 4
-    if (isServed) this.#window += isQuick ? 1 : 1 / Math.max(1, this.#window)
-    else this.#window = Math.min(this.#window, this.#admittedCount) / 2
+    const now = context.clock.now()
+    if (!isServed) this.#window = Math.min(this.#window, this.#admittedCount) / 2
+    else if (now - admittedAt < limitMs / 4) this.#window += 1
+    // After a long wait, more waiters would probably give up, unless none has done so recently.
+    else if (now >= this.#wastedAt + 2 * limitMs) this.#window += 1 / Math.max(1, this.#window)
     this.#admittedCount -= 1
     if (isServed && Number.isFinite(this.#readAt)) this.#readAt = 0
     // The signal that has aborted this caller may be about to abort the others too.
