@@ -1,6 +1,7 @@
 /** The rows of the overload table. The gate runs each of them, so give every call that can wait a row. */
 import type { WaitOptions } from '../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../lib/index.ts'
+import { queueScenarios } from './queue-scenarios.ts'
 import type { Scenario } from './scenario.ts'
 
 type Acquire = (client: Client<unknown>, limits: WaitOptions) => Promise<{ release(): Promise<void> }>
@@ -57,4 +58,5 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
           client.runOnce('migration', fail, limits).catch(reject)
         }),
   },
+  ...queueScenarios,
 }
