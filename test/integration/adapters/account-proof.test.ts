@@ -17,7 +17,7 @@ async function rowsRead(action: () => Promise<unknown>): Promise<number> {
   let rows = 0
   using _ = replaced(fs, 'readSync', (original) => (file, buffer, ...rest) => {
     const bytes = Reflect.apply(original, fs, [file, buffer, ...rest]) as number
-    if (fs.readlinkSync(`/proc/self/fd/${file}`).includes('/net/tcp'))
+    if (fs.readlinkSync(`/proc/self/fd/${String(file)}`).includes('/net/tcp'))
       rows += (buffer as Buffer).toString('latin1', 0, bytes).split('\n').length - 1
     return bytes
   })
