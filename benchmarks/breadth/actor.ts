@@ -9,6 +9,6 @@ const assignment = JSON.parse(process.argv[2] as string) as Assignment
 process.on('disconnect', () => process.exit())
 const { name, size, side } = assignment
 const row = rows.find((one) => one.name === name)
-const micros = await row?.at(size)[side](toolsFor(assignment))
+const micros = await row?.at(size)[side]?.(toolsFor(assignment))
 check(hasChecked(), `${name} checks none of its results`)
 process.send?.({ micros }, () => process.exit())

@@ -12,13 +12,14 @@ import type { Assignment } from './tools.ts'
 const timeoutMs = 300_000
 
 /**
- * Compiles the programs into a folder in which `embedded-coord` is the built package, and returns the actor's path.
+ * Compiles the programs into a folder in which `embedded-coord` is the package in `build`, and returns the actor's path.
  * Under tsx, that name would mean the sources, and the loader would add to the CPU time.
  */
-export function compileActor(): string {
+export function compileActor(build: string): string {
   const outdir = scratchFolder('breadth-programs')
   mkdirSync(join(outdir, 'node_modules'))
-  symlinkSync(root, join(outdir, 'node_modules/embedded-coord'))
+  symlinkSync(build, join(outdir, 'node_modules/embedded-coord'))
+  symlinkSync(join(root, 'node_modules/ws'), join(outdir, 'node_modules/ws'))
   buildSync({
     entryPoints: ['actor.ts', 'host.ts'].map((name) => join(import.meta.dirname, name)),
     outdir,
@@ -32,8 +33,8 @@ export function compileActor(): string {
   return join(outdir, 'actor.mjs')
 }
 
-/** Resolves with the microseconds of CPU time per operation, or with undefined if the actor has failed. */
-export async function runActor(actor: string, assignment: Assignment): Promise<number | undefined> {
+/** Resolves with the microseconds of CPU time per operation. */
+export async function runActor(actor: string, assignment: Assignment): Promise<number> {
   // An actor exits when this process does. Killing it would leave its servers running.
   const child = fork(actor, [JSON.stringify(assignment)], { execArgv: ['--no-warnings'], timeout: timeoutMs })
   let micros: number | undefined
@@ -41,5 +42,6 @@ export async function runActor(actor: string, assignment: Assignment): Promise<n
     micros = result.micros
   })
   await once(child, 'close')
+  if (micros === undefined) throw new Error(`the side ${assignment.side} of ${assignment.name} has failed`)
   return micros
 }

@@ -1,5 +1,6 @@
 /** Generates the load of a round, and checks its results. */
 import type { Prepare, Side, Sides } from './row.ts'
+import type { Rounds } from './tools.ts'
 
 export const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 
@@ -74,12 +75,16 @@ export class Tally {
 }
 
 /** Returns sides whose rounds make `count` calls, with `width` in flight. */
-export function calls(count: number, width: number, { ours, theirs }: Record<keyof Sides, Prepare>): Sides {
+export function calls(
+  count: number,
+  width: number,
+  { ours, theirs, floor, ...rounds }: { readonly [S in keyof Sides]: Prepare } & Rounds,
+): Sides {
   const sideOf =
     (prepare: Prepare): Side =>
     async (tools) => {
       const call = await prepare(tools)
-      return tools.measure(count, (round) => lanes(count, width, (index, lane) => call(index, round, lane)))
+      return tools.measure(count, (round) => lanes(count, width, (index, lane) => call(index, round, lane)), rounds)
     }
-  return { ours: sideOf(ours), theirs: sideOf(theirs) }
+  return { ours: sideOf(ours), theirs: sideOf(theirs), ...(floor && { floor: sideOf(floor) }) }
 }

@@ -12,6 +12,8 @@ export type Side = (tools: Tools) => Promise<number>
 export interface Sides {
   readonly ours: Side
   readonly theirs: Side
+  /** The same load on a bare Node.js server (floor.ts), if that offers the operation. */
+  readonly floor?: Side
 }
 
 export interface Heading {

@@ -10,6 +10,7 @@ import { EtcdServers } from '../contenders/etcd.ts'
 import { startRedis } from '../contenders/redis.ts'
 import { cpuNanoseconds, endedChildrenSeconds, hasEnded, scratchFolder, watched } from '../processes.ts'
 import { median } from '../statistics.ts'
+import { connectFloor, type Floor } from './floor.ts'
 import { check } from './load.ts'
 import { clientOptions, embedMember, joinShared } from './member.ts'
 import type { Bull, Connection, Etcd, Packages, Redis } from './packages.ts'
@@ -21,6 +22,8 @@ export interface Assignment {
   readonly size: number
   readonly via: Via
   readonly isSmoke: boolean
+  /** Limits the warm-up of a row without rounds of its own. */
+  readonly warmUpSeconds: number
   /** The folder in which the peers' packages are installed. */
   readonly installed: string
 }
@@ -34,6 +37,10 @@ export interface Rounds {
   readonly rounds?: number
 }
 
+/** For rounds that use up a backlog or a limit, so that a longer warm-up would change the operation. */
+export const limitedRounds = { warmUps: 8, rounds: 5 } as const
+/** After these, V8 has compiled nearly everything. A side that is out of time still runs the limited rounds. */
+const steadyRounds = { warmUps: 60, rounds: 19 } as const
 /** For rounds that take long. */
 export const fewRounds: Rounds = { warmUps: 1, rounds: 3 }
 /** For rounds that start a process, which no warm-up can speed up. */
@@ -53,13 +60,15 @@ export interface Tools {
   readonly redis: () => Promise<Redis>
   readonly bull: () => Promise<Bull & { readonly connection: Connection }>
   readonly etcd: () => Promise<Etcd>
+  /** Starts the bare Node.js server. Beside an embedded member, it uses a Unix socket too. */
+  readonly floor: () => Promise<Floor>
   /** Runs Node.js where it can import our package, and resolves with its output. */
   readonly node: (...args: readonly string[]) => Promise<string>
   /** Resolves with the microseconds of CPU time per operation in the median round. A round has `count` operations. */
   readonly measure: (count: number, round: (index: number) => Promise<unknown>, rounds?: Rounds) => Promise<number>
 }
 
-export function toolsFor({ via, isSmoke, installed }: Assignment): Tools {
+export function toolsFor({ side, via, isSmoke, warmUpSeconds, installed }: Assignment): Tools {
   const folder = scratchFolder('breadth')
   const load = createRequire(join(installed, 'package.json')) as Tools['load']
   const servers: ChildProcess[] = []
@@ -69,7 +78,7 @@ export function toolsFor({ via, isSmoke, installed }: Assignment): Tools {
   let etcd: EtcdServers | undefined
 
   async function startHost(): Promise<string> {
-    const host = watched(fork(new URL('./host.mjs', import.meta.url), [via, folder]))
+    const host = watched(fork(new URL('./host.mjs', import.meta.url), [via, folder, side]))
     host.once('exit', () => check(false, 'the host has ended'))
     servers.push(host)
     return ((await once(host, 'message')) as [string])[0]
@@ -118,6 +127,7 @@ export function toolsFor({ via, isSmoke, installed }: Assignment): Tools {
       etcd ??= await EtcdServers.start('disk', 1)
       return new (load('etcd3').Etcd3)({ hosts: `http://127.0.0.1:${etcd.ports[0]}` })
     },
+    floor: async () => connectFloor(await startHost()),
     async node(...args) {
       // Without the user's environment, the CLI cannot be directed to another ensemble.
       const child = spawn(process.execPath, args, { cwd: import.meta.dirname, env: {} })
@@ -129,16 +139,23 @@ export function toolsFor({ via, isSmoke, installed }: Assignment): Tools {
       if (child.exitCode !== 0) throw new Error(`${args.join(' ')} has failed: ${errors}`)
       return output
     },
-    async measure(count, round, { before, after, warmUps = 8, rounds = 5 } = {}) {
-      const costs: number[] = []
-      for (let index = 0; index < (isSmoke ? 1 : warmUps + rounds); index += 1) {
-        await before?.(index)
-        const start = cpuMicros()
-        await round(index)
-        costs.push((cpuMicros() - start) / count)
-        await after?.(index)
+    async measure(count, round, { before, after, warmUps, rounds } = {}) {
+      let index = 0
+      /** Runs at least `least` rounds, and up to `most` while time is left. */
+      const run = async (least: number, most: number, seconds: number): Promise<number[]> => {
+        const [costs, end]: [number[], number] = [[], performance.now() + 1000 * seconds]
+        for (; costs.length < least || (costs.length < most && performance.now() < end); index += 1) {
+          await before?.(index)
+          const start = cpuMicros()
+          await round(index)
+          costs.push((cpuMicros() - start) / count)
+          await after?.(index)
+        }
+        return costs
       }
-      return median(costs.slice(-rounds))
+      if (isSmoke) return median(await run(1, 1, 0))
+      await run(warmUps ?? limitedRounds.warmUps, warmUps ?? steadyRounds.warmUps, warmUpSeconds)
+      return median(await run(rounds ?? limitedRounds.rounds, rounds ?? steadyRounds.rounds, warmUpSeconds / 3))
     },
   }
 }

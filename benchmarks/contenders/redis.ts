@@ -8,10 +8,15 @@ import type { Contender, ContenderKind, Durability, Load, Operation, Sample } fr
 import { NodeProcess } from './node-load.ts'
 
 /** Starts a server on the data in `folder`, and resolves once it has loaded them. */
-export async function startRedis(port: number, folder: string, durability: Durability): Promise<ChildProcess> {
+export async function startRedis(
+  port: number,
+  folder: string,
+  durability: Durability,
+  flags: readonly string[] = [],
+): Promise<ChildProcess> {
   const log = durability === 'disk' ? ['--appendonly', 'yes', '--appendfsync', 'always'] : ['--appendonly', 'no']
   const place = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', folder, '--save', '']
-  const server = startServer('redis-server', [...place, ...log])
+  const server = startServer('redis-server', [...place, ...log, ...flags])
   await until('a Redis server', async () => (await text(connect(port, '127.0.0.1').end('PING\r\n'))) === '+PONG\r\n')
   return server
 }

@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { readBreadth } from '../breadth/results.ts'
+import { replicatedFolder } from '../replicated/results.ts'
 import { furtherPage, manualPage, readmeTable } from './page-text.ts'
 import { resultsFolder } from './published.ts'
 import { readResults } from './write.ts'
@@ -19,7 +20,10 @@ export function renderPages(): ReadonlyMap<string, string> {
   const readme = readFileSync(pathOf('README.md'), 'utf8')
   if (!readmeBlock.test(readme)) throw new Error('README.md lacks the comments benchmarks:start and benchmarks:end')
   return new Map([
-    [pathOf('docs/reference/benchmarks.md'), manualPage(report, readBreadth(resultsFolder))],
+    [
+      pathOf('docs/reference/benchmarks.md'),
+      manualPage(report, readBreadth(resultsFolder), readResults(replicatedFolder)),
+    ],
     [pathOf('benchmarks/results/comparisons.md'), furtherPage(report)],
     [pathOf('README.md'), readme.replace(readmeBlock, () => `\n${readmeTable(report)}\n\n`)],
   ])

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { spread } from '../statistics.ts'
-import type { Row, Sampling, Workload } from '../workload.ts'
+import type { Row, Sampling } from '../workload.ts'
 
 /** One measured workload. */
 export interface Measured {
@@ -38,8 +38,8 @@ export function readResults(folder: string): Report {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Report) : {}
 }
 
-/** Stores `fresh` in `folder`, and keeps the stored results of the other workloads. */
-export function writeResults(folder: string, workloads: Readonly<Record<string, Workload>>, fresh: Report): void {
+/** Stores `fresh` in `folder`, and keeps the stored results of the other `workloads`, in the order of its keys. */
+export function writeResults(folder: string, workloads: object, fresh: Report): void {
   mkdirSync(folder, { recursive: true })
   const merged = { ...readResults(folder), ...fresh }
   const report = Object.fromEntries(

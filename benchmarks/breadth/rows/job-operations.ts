@@ -4,7 +4,7 @@ import { bullBacklog, hourMs, jobIdOf, ourBacklog } from '../fixtures.ts'
 import { calls, check, counted, lanes, order, range } from '../load.ts'
 import type { BullQueue } from '../packages.ts'
 import { type Heading, type Row, row } from '../row.ts'
-import type { Tools } from '../tools.ts'
+import { limitedRounds, type Tools } from '../tools.ts'
 
 const bulk = row({ name: 'jobs-bulk', via: 'remote', peer: 'BullMQ addBulk', sizes: [2000, 100] }, (size) => ({
   input: `one of ${counted(size)} jobs with ids that are submitted at once`,
@@ -13,7 +13,7 @@ const bulk = row({ name: 'jobs-bulk', via: 'remote', peer: 'BullMQ addBulk', siz
     const submit = (round: number) =>
       Promise.all(range(size).map((at) => jobs.submit(order(at), { id: `o-${round}-${at}`, idKeptMs: hourMs })))
     const after = async (round: number) => check((await jobs.counts()).waiting === (round + 1) * size, 'the jobs')
-    return measure(size, submit, { after })
+    return measure(size, submit, { after, ...limitedRounds })
   },
   async theirs(tools) {
     const queue = await bullBacklog(tools, 0)
@@ -21,7 +21,7 @@ const bulk = row({ name: 'jobs-bulk', via: 'remote', peer: 'BullMQ addBulk', siz
       queue.addBulk(range(size).map((at) => ({ name: 'j', data: order(at), opts: { jobId: `o-${round}-${at}` } })))
     const after = async (round: number) =>
       check((await queue.getJobCounts('waiting')).waiting === (round + 1) * size, 'the jobs')
-    return tools.measure(size, submit, { after })
+    return tools.measure(size, submit, { after, ...limitedRounds })
   },
 }))
 
@@ -61,6 +61,7 @@ const cancel = row({ name: 'jobs-cancel', via: 'share', peer: 'BullMQ', sizes: [
     counts: () => Promise<{ waiting: number }>,
   ) =>
     tools.measure(count, (round) => lanes(count, 10, (at) => remove(jobIdOf(round * count + at))), {
+      ...limitedRounds,
       after: async (round) => check((await counts()).waiting === backlog - (round + 1) * count, 'the remaining jobs'),
     })
   return {

@@ -4,9 +4,15 @@ import { promisify } from 'node:util'
 import { fillRedis, hourMs } from '../fixtures.ts'
 import { calls, check, counted, isOrder, lanes, order, range, Tally } from '../load.ts'
 import { type Call, type Heading, type Prepare, type Row, row } from '../row.ts'
+import type { Tools } from '../tools.ts'
 
 interface Text {
   readonly text: string
+}
+
+interface Store {
+  set(key: string, value: Text): Promise<unknown>
+  get(key: string): Promise<Text | undefined>
 }
 
 /** Returns a row that writes values, and one that reads them. */
@@ -15,17 +21,18 @@ function setAndGet(suffix: string, heading: Pick<Heading, 'via' | 'sizes'>, coun
     const value: Text = { text: 'x'.repeat(bytes) }
     const write = (put: (key: string) => Promise<unknown>) => () =>
       lanes(count, width, (index) => put(`user:${index % 100}`))
+    const writing = (store: Store, { measure }: Tools): Promise<number> => {
+      const after = async () => check((await store.get('user:1'))?.text === value.text, 'the stored value')
+      return measure(
+        count,
+        write((key) => store.set(key, value)),
+        { after },
+      )
+    }
     return {
       input: `overwrite one of 100 keys with ${counted(bytes)} bytes, ${width} in flight`,
-      async ours({ client, measure }) {
-        const store = (await client()).keyValue<Text>('s')
-        const after = async () => check((await store.get('user:1'))?.text === value.text, 'the stored value')
-        return measure(
-          count,
-          write((key) => store.set(key, value)),
-          { after },
-        )
-      },
+      ours: async (tools) => writing((await tools.client()).keyValue<Text>('s'), tools),
+      floor: async (tools) => writing(await tools.floor(), tools),
       async theirs({ redis, measure }) {
         const server = await redis()
         const after = async () => check((await server.get('user:1')) === JSON.stringify(value), 'the stored value')
@@ -40,14 +47,15 @@ function setAndGet(suffix: string, heading: Pick<Heading, 'via' | 'sizes'>, coun
   const get = row({ ...heading, name: `kv-get${suffix}`, peer: 'Redis GET' }, (bytes) => {
     const value: Text = { text: 'x'.repeat(bytes) }
     const checkRead = (found: Text | undefined): void => check(found?.text.length === bytes, 'the value')
+    const reading = async (store: Store): Promise<Call> => {
+      await lanes(20, 4, (index) => store.set(`user:${index}`, value))
+      return async (index) => checkRead(await store.get(`user:${index % 20}`))
+    }
     return {
       input: `read ${counted(bytes)} bytes, ${width} in flight`,
       ...calls(count, width, {
-        async ours({ client }) {
-          const store = (await client()).keyValue<Text>('s')
-          await lanes(20, 4, (index) => store.set(`user:${index}`, value))
-          return async (index) => checkRead(await store.get(`user:${index % 20}`))
-        },
+        ours: async ({ client }) => reading((await client()).keyValue<Text>('s')),
+        floor: async ({ floor }) => reading(await floor()),
         async theirs({ redis }) {
           const server = await redis()
           await lanes(20, 4, (index) => server.set(`user:${index}`, JSON.stringify(value)))
@@ -187,6 +195,8 @@ const sessions = row(
     return {
       input: `get and touch one of ${counted(size)} HTTP sessions, 20 in flight`,
       ...calls(count, 20, {
+        // A touch right after a write may be skipped, so pause before each pass over all sessions.
+        before: (round) => sleep(round === 0 || (size > count && (round * count) % size < count) ? 1000 : 0),
         async ours({ client }) {
           const store = (await import('embedded-coord/adapters/session-store')).sessionStore(await client())
           const get = promisify<string, unknown>(store.get.bind(store))
@@ -194,8 +204,6 @@ const sessions = row(
           const touch = promisify<string, object, void>(store.touch.bind(store))
           const cookie = { originalMaxAge: hourMs, maxAge: hourMs }
           await lanes(size, 200, (index) => set(idOf(index), { cookie, ...order(index) }))
-          // A touch right after a write may be skipped.
-          await sleep(1000)
           return async (index, round) => {
             const session = await get(idOf(index, round))
             check(isOrder(session), 'the session')

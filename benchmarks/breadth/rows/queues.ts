@@ -4,6 +4,7 @@ import { bullJobs, submittersAtOnce } from '../bull-jobs.ts'
 import { bullBacklog, hourMs } from '../fixtures.ts'
 import { calls, check, counted, isOrder, lanes, order, pick, range, several, Tally } from '../load.ts'
 import { type Row, row, type Side } from '../row.ts'
+import { limitedRounds } from '../tools.ts'
 
 const count = 200
 
@@ -81,6 +82,7 @@ const delayed = row({ name: 'queue-delayed', via: 'remote', peer: 'BullMQ', size
 const drain = row({ name: 'queue-drain', via: 'remote', peer: 'BullMQ', sizes: [20_000, 3000] }, (backlog) => ({
   input: `take and done from a backlog of ${counted(backlog)}, from four clients with two consumers each`,
   ...calls(count, 8, {
+    ...limitedRounds,
     async ours({ client }) {
       const queues = await several(4, async () => (await client()).queue('/q'))
       await lanes(backlog, 500, (at) => pick(queues, 0).put(order(at)))

@@ -2,6 +2,7 @@
 import { hourMs } from '../fixtures.ts'
 import { calls, check } from '../load.ts'
 import { type Call, type Row, row, type Via } from '../row.ts'
+import { limitedRounds } from '../tools.ts'
 
 interface Limited {
   readonly input: string
@@ -24,6 +25,7 @@ const limited = (name: string, via: Via, { input, limit, keyOf, allowed }: Limit
     return {
       input: `${input}, ${width} in flight`,
       ...calls(100 * width, width, {
+        ...limitedRounds,
         async ours({ client }) {
           const limiter = (await client()).rateLimit('l', { limit, perMs: hourMs })
           return using(async (key) => (await limiter.use(key)).isGranted)
