@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import { troubleText } from '../../../lib/operator/run-text.ts'
 import type { Trouble, Troubled } from '../answers.ts'
 import { hrefIn, jobAddress, withParams } from './address.ts'
-import { clock } from './format.ts'
+import { clock, plural } from './format.ts'
 import { html } from './html.ts'
 
 export const colourOf = ({ severity }: Pick<Trouble, 'severity'>): string => (severity === 'error' ? 'bad' : 'warn')
@@ -22,7 +22,7 @@ export function stateCell({ troubles }: Troubled, healthy: string, now: number):
 export function stateFigure({ troubles }: Troubled, healthy: string): ComponentChild {
   if (!troubles?.length) return troubles && healthy
   const colour = troubles.map(colourOf).includes('bad') ? 'bad' : 'warn'
-  return html`<span class=${colour}>${[...new Set(troubles.map(({ kind }) => kind))].join(', ')}</span>`
+  return html`<span class=${colour}>${plural(troubles.length, 'problem')}</span>`
 }
 
 /** Lists the troubles on a recipe's own page. Those of the job queue `queue` link to their culprits. */

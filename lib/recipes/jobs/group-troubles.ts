@@ -22,8 +22,8 @@ export interface GroupView extends JobGroupStatus {
 /** The number of jobs that are examined in a group, and in one that has a dead letter or has called `retryAfter`. */
 const examined = { usually: 10, ifSuspect: 100 } as const
 
-/** A shorter backoff is routine, unless it holds up other jobs. By default, the third failure reaches this one. */
-const notableBackoffMs = 3000
+/** Fewer failures with a shorter backoff are routine, unless they hold up other jobs. */
+const notable = { failures: 3, backoffMs: 10_000 } as const
 
 /** Reads the records of the jobs' last attempts, without the jobs' values. */
 async function lastRunsOf(
@@ -68,12 +68,15 @@ export async function holdupsOf(
   }
   const runs = await lastRunsOf(session, paths, [...new Set([...heads, ...names])])
   for (const [name, { suspended, changedAt, pauseMs = 0, failures, error }] of runs) {
-    const [job, until, isHead] = [idOfJob(name), changedAt + pauseMs, heads.has(name)]
-    if (suspended !== undefined || until <= now || !(isHead || (failures > 0 && pauseMs >= notableBackoffMs))) continue
-    const state = withError(
-      failures > 0 ? `is in backoff after ${counted(failures, 'failure')}` : 'is postponed',
-      error,
-    )
+    const [job, isHead] = [idOfJob(name), heads.has(name)]
+    const until = changedAt + pauseMs > now ? changedAt + pauseMs : undefined
+    const isNotable = isHead
+      ? failures > 0 || until !== undefined
+      : failures >= notable.failures || (failures > 0 && pauseMs >= notable.backoffMs)
+    if (suspended !== undefined || !isNotable) continue
+    // The trouble lasts through the next attempt, so that it does not come and go.
+    const retry = `is ${until === undefined ? 'being retried' : 'in backoff'} after ${counted(failures, 'failure')}`
+    const state = withError(failures > 0 ? retry : 'is postponed', error)
     const text = isHead ? `later jobs wait for job ${job}, which ${state}` : `job ${job} ${state}`
     troubles.push({ kind: isHead ? 'blocked' : 'failing', severity: 'warning', text, until, job })
     break
@@ -130,7 +133,9 @@ export function describeGroups(
     const troubles = [...(await stoppagesOf(session, paths, group, now))]
     const { name, failed } = group
     if (failed > 0) {
-      const first = readIndex(session, paths, 'failed', name, { limit: 1 })
+      // A dead letter that blocks the group has been named already.
+      const isNamed = troubles.some(({ severity }) => severity === 'error')
+      const first = isNamed ? Promise.resolve([]) : readIndex(session, paths, 'failed', name, { limit: 1 })
       troubles.push(await deadLetterTrouble(session, paths, failed, first))
     }
     return { ...group, troubles }

@@ -8,11 +8,12 @@ import { fromJson } from '../common/json.ts'
 import { type Child, childCount, listChildren, readAll, readChildren, readPaths, statsIn } from '../common/parents.ts'
 import { below } from '../common/paths.ts'
 import { retryAcrossSessions } from '../common/retries.ts'
-import { counted, naming, type Trouble, withError, workerShortage } from '../common/troubles.ts'
+import { counted, longWait, naming, type Trouble, waitingText, withError, workerShortage } from '../common/troubles.ts'
 import {
   assignmentOf,
   failureOf,
   firstLineOf,
+  isKeyed,
   pathsOf,
   steadyMs,
   streakAfter,
@@ -110,8 +111,8 @@ export async function countDraining(session: RecipeSession, parent: string): Pro
   return workers.filter(({ data, stat }) => workerOf(data, stat).isDraining).length
 }
 
-/** A partition is failing from this many failures in a row, which take about 80 s, or this many crashes of its worker. */
-const failingAfter = { failures: 10, crashes: 3 } as const
+/** A partition is failing from this many failures in a row, which take about 80 s. */
+const failingAfter = 10
 
 async function failingPartitions(
   { clock }: RecipeContext,
@@ -122,12 +123,11 @@ async function failingPartitions(
   if ((await session.exists(paths.partition)) === undefined) return []
   return (known ?? (await assignmentsIn(session, paths))).flatMap(({ name: id, session: owner, data, stat }) => {
     const assignment = assignmentOf(data, stat)
-    const { free, revoked, streak, crashes = 0, attempt: attempts, name: worker } = assignment
-    const isCrashing = crashes >= failingAfter.crashes
+    const { free, revoked, streak, attempt: attempts, name: worker } = assignment
     const isFailing = free
-      ? streakAfter(assignment) >= failingAfter.failures
-      : !revoked && (streak >= failingAfter.failures || isCrashing) && clock.wallNow() - stat.ctime < steadyMs
-    const error = assignment.error ?? assignment.lastError ?? (isCrashing ? 'its worker keeps crashing' : undefined)
+      ? streakAfter(assignment) >= failingAfter
+      : !revoked && streak >= failingAfter && clock.wallNow() - stat.ctime < steadyMs
+    const error = assignment.error ?? assignment.lastError
     const task = { id, state: 'failing', worker, session: owner, attempts, error, since: stat.mtime } as const
     return isFailing ? [task] : []
   })
@@ -151,8 +151,10 @@ export function workersTroubles(
   return retryAcrossSessions(context, async (session) => {
     const paths = pathsOf(path)
     const troubles = [...workerShortage('task', waiting, workerCount, draining)]
+    if (troubles.length === 0 && waiting > 0) pushAll(troubles, await lackOfRoom(context, session, paths, waiting))
     if (failed > 0)
       troubles.push(failure(failed, `${counted(failed, 'task')} failed`, await failuresIn(session, paths, 1)))
+    pushAll(troubles, await repeatedCrashes(context, session, paths))
     if (failing === 0) return troubles
     const partitions = (await failingPartitions(context, session, paths)).toSorted((a, b) => (a.id < b.id ? -1 : 1))
     return [
@@ -160,6 +162,52 @@ export function workersTroubles(
       failure(failing, `${counted(failing, 'partition keeps', 'partitions keep')} failing`, partitions),
     ]
   })
+}
+
+/**
+ * Reports the partitions whose workers keep dying, until a run has been steady. It is only a warning, because a deploy
+ * that does not call `close()` can have the same effect.
+ */
+async function repeatedCrashes(
+  { clock }: RecipeContext,
+  session: RecipeSession,
+  paths: WorkersPaths,
+): Promise<readonly Trouble[]> {
+  if ((await session.exists(paths.partition)) === undefined) return []
+  const ids = (await assignmentsIn(session, paths)).flatMap(({ name, data, stat }) =>
+    isKeyed(name) && (assignmentOf(data, stat).crashes ?? 0) >= 2 && clock.wallNow() - stat.ctime < steadyMs
+      ? [name]
+      : [],
+  )
+  const count = ids.length
+  const text = naming(`the workers of ${counted(count, 'partition')} keep crashing`, ids.sort().slice(0, 3), count)
+  return count === 0 ? [] : [{ kind: 'failing', severity: 'warning', text, count }]
+}
+
+/** Reports waiting tasks if no worker will have room soon. A partition never makes room, because it does not end. */
+async function lackOfRoom(
+  { clock }: RecipeContext,
+  session: RecipeSession,
+  paths: WorkersPaths,
+  count: number,
+): Promise<readonly Trouble[]> {
+  const hasPartitions = (await session.exists(paths.partition)) !== undefined
+  const lasting = new Map<string, number>()
+  let reason = 'partitions'
+  for (const { name, worker, data, stat } of await assignmentsIn(session, paths)) {
+    const { free, revoked } = assignmentOf(data, stat)
+    const isPartition = hasPartitions && isKeyed(name)
+    if (free || revoked || (!isPartition && clock.wallNow() - stat.ctime <= longWait.ms)) continue
+    lasting.set(worker, (lasting.get(worker) ?? 0) + 1)
+    if (!isPartition) reason = `tasks that have run for ${longWait.text}`
+  }
+  const workers = await readChildren(session, paths.workers, await listChildren(session, paths.workers))
+  const hasRoom = workers.some(({ name, data, stat }) => {
+    const { capacity, isDraining } = workerOf(data, stat)
+    return !isDraining && (lasting.get(name) ?? 0) < capacity
+  })
+  const text = `${waitingText(count, 'task')}, but the capacity of all workers is taken by ${reason}`
+  return hasRoom ? [] : [{ kind: 'blocked', severity: 'warning', text, count }]
 }
 
 async function failuresIn(

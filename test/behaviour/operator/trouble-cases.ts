@@ -1,4 +1,5 @@
 /** The ways in which each recipe can break, and their repairs. troubles.test.ts runs them. */
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { Coord } from '../../../lib/index.ts'
 import type { Operator, Trouble, WorkKind } from '../../../lib/operator/index.ts'
@@ -10,6 +11,7 @@ export interface Scene {
   readonly other: Coord<unknown>
   readonly operator: Operator
   crash(): void
+  restart(): Promise<Coord<unknown>>
   sleep(ms: number): Promise<unknown>
 }
 
@@ -185,6 +187,19 @@ const jobs: Record<string, Case> = {
       for (let count = 0; count < 12; count += 1) await coord.jobs('x').submit(2, ordered)
       await sleep(20_000)
       return repair
+    },
+  },
+  'a group behind a job that is running its retry': {
+    kind: 'blocked',
+    text: /^1 group is blocked: acme \(later jobs wait for job first, which is being retried after 1 failure/,
+    arrange: async ({ coord, sleep }) => {
+      quiet(
+        await coord.jobs('x').work((value, run) => (value === 2 || run.attempt > 1 ? sleep(15_000) : assert.fail())),
+      )
+      await coord.jobs('x').submit(1, { id: 'first', ...ordered })
+      await coord.jobs('x').submit(2, ordered)
+      await sleep(5000)
+      return () => {}
     },
   },
   'a group at its rate': {
@@ -380,6 +395,40 @@ const workers: Record<string, Case> = {
     arrange: async ({ coord }) => {
       await coord.workers('/x').submit(1)
       return () => coord.workers('/x').work(() => {})
+    },
+  },
+  'more partitions than capacity': {
+    kind: 'blocked',
+    text: /^1 task is waiting, but the capacity of all workers is taken by partitions/,
+    arrange: async ({ coord }) => {
+      await coord.workers('/x').partition({ europe: 1, asia: 2 })
+      await coord.workers('/x').work(hang, { capacity: 1 })
+      return () => coord.workers('/x').work(hang)
+    },
+  },
+  'a task that hangs': {
+    kind: 'blocked',
+    text: /^1 task is waiting, but the capacity of all workers is taken by tasks that have run for more than ten/,
+    arrange: async ({ coord, sleep }) => {
+      await coord.workers('/x').work(hang, { capacity: 1 })
+      for (const value of [1, 2]) await coord.workers('/x').submit(value)
+      await sleep(11 * minute)
+      return () => coord.workers('/x').work(() => {})
+    },
+  },
+  'a partition that keeps crashing its worker': {
+    kind: 'failing',
+    text: /^the workers of 1 partition keep crashing: k-europe/,
+    crashes: true,
+    arrange: async ({ coord, other, crash, restart, sleep }) => {
+      await coord.workers('/x').partition({ europe: 1 })
+      for (let crashes = 0, member = other; ; crashes += 1) {
+        await new Promise((resolve) => member.workers('/x').work((value, run) => hang(resolve(value), run)))
+        await sleep(1000)
+        if (crashes === 2) return () => sleep(6 * minute)
+        crash()
+        member = await restart()
+      }
     },
   },
   ...Object.fromEntries(

@@ -60,11 +60,13 @@ function play(size: 1 | 3, script: (scene: Scene) => Promise<void>): Promise<unk
   return warningsDuring(async () => {
     await using ensemble = await createTestEnsemble({ size: size as 3, seed: 1, valueEncoding: 'json' })
     const [coord, other = coord] = ensemble.coords
+    let current = other
     const scene: Scene = {
       coord,
       other,
       operator: new Operator(coord),
-      crash: () => ensemble.crash(other),
+      crash: () => ensemble.crash(current),
+      restart: async () => (current = await ensemble.restart(current)),
       sleep: (ms) => sleep(coord.operating.clock, ms),
     }
     await ensemble.until(script(scene), 2 * 3_600_000)
