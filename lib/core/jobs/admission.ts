@@ -7,7 +7,8 @@ import { rejectsOverdraft } from '../tree/overdraft.ts'
 import { beginItem, isGrowth, isLongQueue, rejectsGrowth, rejectsWork } from '../tree/pressure.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { GroupRoom } from './group-limits.ts'
-import { jobsMax, type QueueNodes } from './queue-nodes.ts'
+import type { QueueNodes } from './queue-nodes.ts'
+import { jobsMax } from './records/limit-records.ts'
 import { labelsOf } from './records/records.ts'
 
 /** What the jobs of one log entry share. */

@@ -23,6 +23,9 @@ export interface LimitsRecord {
   readonly sizeMaxPerGroup?: number | undefined
 }
 
+/** The maximum number of jobs in a queue. A backlog must not exhaust the memory that locks and sessions also need. */
+export const jobsMax = 100_000
+
 /**
  * The size from which a group without a size limit rejects jobs that have an order key. One dead letter would otherwise
  * let its successors fill the queue or the memory. Without a group, the limit applies to each key. At feature level
