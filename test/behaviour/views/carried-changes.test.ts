@@ -1,6 +1,6 @@
 /** The events of a remote client's views carry their transaction's data, unless that is forbidden or too costly. */
 import assert from 'node:assert/strict'
-import { waitingItemsMax } from '../../../lib/api/watches/carried-changes.ts'
+import { changesOfEvents, waitingItemsMax } from '../../../lib/api/watches/carried-changes.ts'
 import { type Client, CREATOR_ALL_ACL } from '../../../lib/index.ts'
 import type { CarriedChange } from '../../../lib/ports/session-link.ts'
 import { windowWeightMin } from '../../../lib/remote/protocol/weight.ts'
@@ -81,7 +81,14 @@ describe('the events of a remote view', () => {
   it('give each cache its own bytes, and the application the same events as without a view', async () => {
     await using stage = await start()
     const { fleet, writer, settle } = stage
-    const { client } = fleet.connect()
+    // As between threads, the data arrives in a buffer of its own.
+    const { client } = fleet.connect({
+      misread: (frame) => {
+        for (const change of frame.items.flatMap((item) => (item.kind === 'event' && item.changes) || []))
+          Object.assign(change, { data: change.data && new Uint8Array(change.data) })
+        return frame
+      },
+    })
     const events: unknown[][] = []
     await fleet.until(client.addWatch('/c/a', 'persistent', (...all) => events.push(all.map(Object.keys))))
     const [one, other] = await fleet.until(Promise.all([client.cache('/c/a'), client.cache('/c/a')]))
@@ -170,8 +177,10 @@ describe('the events of a remote view', () => {
   it('lose their data in a client whose listeners are behind', async () => {
     await using stage = await start()
     const { fleet, writer } = stage
-    const { client, reads, carried } = stage.connect()
+    const { client, carried } = stage.connect()
     const cache = await fleet.until(client.treeCache('/c'))
+    const hasData: boolean[] = []
+    await fleet.until(client.addWatch('/c/a', 'persistent', (event) => void hasData.push(changesOfEvents.has(event))))
     // A reply holds the events behind it back until the microtasks have run.
     const { clock } = client.session
     const { afterMicrotasks } = clock
@@ -181,13 +190,12 @@ describe('the events of a remote view', () => {
     Object.assign(clock, { afterMicrotasks: (run: () => void) => void held.push(run) })
     await fleet.until(answered)
     Object.assign(clock, { afterMicrotasks })
-    reads.length = 0
     for (const index of range(waitingItemsMax + 5)) await fleet.until(writer.setData('/c/a', `${index}`))
     await fleet.advance(10)
     assert.deepEqual([cache.get('a'), textOf(carried.at(-1) as CarriedChange)], ['0', `${waitingItemsMax + 4}`])
     for (const run of held) run()
     await fleet.advance(50)
-    assert.deepEqual([cache.get('a'), reads], [`${waitingItemsMax + 4}`, ['getData']])
+    assert.deepEqual([cache.get('a'), hasData.at(0), hasData.at(-1)], [`${waitingItemsMax + 4}`, true, false])
   })
 
   for (const fault of ['a move to another member', 'a lost session'] as const)
