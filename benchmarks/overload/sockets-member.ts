@@ -74,6 +74,13 @@ async function serve({ row, limit, perSecond, spanMs }: Order): Promise<number> 
   return (1000 * served) / spanMs
 }
 
-process.on('message', async (order: Order) => process.send?.(await serve(order)))
+process.on('message', (order: Order) => {
+  serve(order)
+    .then((served) => process.send?.(served))
+    .catch((error: unknown) => {
+      console.error(error)
+      process.exit(1)
+    })
+})
 process.on('disconnect', () => process.exit())
 process.send?.(0)
