@@ -99,7 +99,7 @@ export async function measure(scenario: Scenario, capacity: number, load: Load):
     return ms
   }
   const beforeMs = await timeLoneCall()
-  const from = fleet.now + warmUp * limitMs
+  const from = fleet.now + (scenario.warmUp ?? warmUp) * limitMs
   const to = from + load.span * limitMs
   let served = 0
   const failures: unknown[] = []
@@ -107,7 +107,8 @@ export async function measure(scenario: Scenario, capacity: number, load: Load):
     if (fleet.now > from && fleet.now <= to) served += 1
   }
   const requireGiveUp = (error: unknown): void => {
-    if (!hasCode(error, 'COORD_TIMEOUT') && (error as Error).name !== 'AbortError') failures.push(error)
+    if (!hasCode(error, 'COORD_TIMEOUT', 'COORD_THROTTLED') && (error as Error).name !== 'AbortError')
+      failures.push(error)
   }
   const arrive = (): void => {
     if (fleet.now >= to) return

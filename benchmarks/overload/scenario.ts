@@ -30,6 +30,11 @@ export interface Scenario {
    * @defaultValue 8
    */
   readonly saturating?: number
+  /**
+   * After how many limits counting begins.
+   * @defaultValue 2.5
+   */
+  readonly warmUp?: number
   /** Overrides the ensemble of three members, with 1 ms per link and 2 ms per sync. */
   readonly fleet?: FleetOptions
 }

@@ -3,6 +3,7 @@ import type { WaitOptions } from '../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../lib/index.ts'
 import { queueScenarios } from './queue-scenarios.ts'
 import type { Scenario } from './scenario.ts'
+import { writeScenarios } from './write-scenarios.ts'
 
 type Acquire = (client: Client<unknown>, limits: WaitOptions) => Promise<{ release(): Promise<void> }>
 
@@ -23,6 +24,7 @@ const lease =
     client.semaphore('/s', permits).acquire(limits)
 
 export const scenarios: Readonly<Record<string, Scenario>> = {
+  ...writeScenarios,
   lock: { input: 'holds of 40 ms', prepare: holding(40, lock) },
   'lock-short': { input: 'holds of 2 ms', prepare: holding(2, lock), limitMs: 100 },
   'lock-slow-disk': {
