@@ -75,14 +75,27 @@ describe('a publish from a cache', () => {
       ]),
   }
   for (const [name, change] of Object.entries(changes))
-    it(`records the previous value of a key that has just been ${name}`, async () => {
-      await using stage = await start()
-      const { fleet, cache } = stage
-      await stage.unnoticed(() => change(stage.other))
-      assert.equal(cache.get('a'), '2')
-      await fleet.until(cache.rollback((await fleet.until(cache.publish({ a: '3' }))) - 1))
-      assert.equal(await stage.stored('a'), 'missed')
-    })
+    for (const isLast of [true, false])
+      it(`records the previous value of a key that was ${name} ${isLast ? 'after' : 'before'} the last publish`, async () => {
+        await using stage = await start()
+        const { fleet, cache } = stage
+        await stage.unnoticed(() => change(stage.other))
+        if (!isLast) await fleet.until(cache.publish({ b: '3' }))
+        assert.equal(cache.get('a'), '2')
+        await fleet.until(cache.rollback((await fleet.until(cache.publish({ a: '3' }))) - 1))
+        assert.equal(await stage.stored('a'), 'missed')
+      })
+
+  it('does not copy a cached secret into the revision of the open key that has replaced it', async () => {
+    await using stage = await start()
+    const { fleet, client, other, cache } = stage
+    await fleet.until(client.addAuth('digest', 'owner:password'))
+    await fleet.until(client.create('/c/key', 'secret', { acl: CREATOR_ALL_ACL }))
+    await stage.unnoticed(() => other.delete('/c/key').then(() => other.create('/c/key', 'open')))
+    await fleet.until(cache.publish({ b: '3' }))
+    await fleet.until(cache.rollback((await fleet.until(cache.publish({ key: 'next' }))) - 1))
+    assert.equal(await stage.stored('key'), 'open')
+  })
 
   it('cancels a rollout that has just started', async () => {
     await using stage = await start()
@@ -116,10 +129,17 @@ describe('a publish from a cache', () => {
     assert.equal(await stage.stored('a'), 'y'.repeat(100))
   })
 
+  it('cannot put more zxids into the log than it has operations', async () => {
+    await using stage = await start()
+    const options = { signal: undefined, [ifOpenAsOf]: Array(1000).fill(1n) }
+    const written = stage.client.multi([{ type: 'check', path: '/c/a', version: 1 }], options)
+    await assert.rejects(stage.fleet.until(written), { code: 'COORD_BAD_ARGUMENTS' })
+  })
+
   it('reads first while the ensemble is compatible with 0.14.0, whose members lack its condition', async () => {
     await using stage = await start({ join: { compatibleWith: '0.14.0' } })
     assert.equal(await stage.tripsOf({ a: '3' }), 2)
-    const options = { signal: undefined, [ifOpenAsOf]: 1n }
+    const options = { signal: undefined, [ifOpenAsOf]: [1n] }
     const written = stage.client.multi([{ type: 'setData', path: '/c/a', data: '4' }], options)
     await assert.rejects(stage.fleet.until(written), { code: 'COORD_UNIMPLEMENTED' })
   })

@@ -88,7 +88,7 @@ add('stored key-value answer', keyValueRecords, store.encodeRecords, decodeRecor
 add('stored topic answer', topicRecords, store.encodeRecords, decodeRecords)
 add('stored claim answer', claimRecords, store.encodeRecords, decodeRecords)
 add('stored lease answer', leaseRecords, store.encodeRecords, decodeRecords)
-const ifOpen = { type: 'multi', operations: [], ifOpenAsOf: batchOfAdds.first } as const
+const ifOpen = { type: 'multi', operations: [], ifOpenAsOf: [batchOfAdds.first] } as const
 const batchIfOpen = { ...batchOfAdds, requests: batchOfAdds.requests.map((one) => ({ ...one, operation: ifOpen })) }
 add('stored multi with ifOpenAsOf', batchIfOpen, encodeBatch, decodeBatch)
 add('stored batch of adds', batchOfAdds, encodeBatch, decodeBatch)
