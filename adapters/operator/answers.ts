@@ -13,6 +13,8 @@ export interface PageChange extends ChangeView {
 }
 
 export interface PageHistory extends PathHistory {
+  /** Whether the node exists. */
+  readonly hasNode: boolean
   readonly changes: readonly PageChange[]
   readonly keys?: readonly (PageChange & { readonly path: string })[] | undefined
 }

@@ -1,5 +1,6 @@
 /**
- * Records operator actions on locks, recipes and members in the audit log: who acted, when and why. The records have
+ * Records operator actions on locks, recipes and members in the audit log: who acted, when, why and with
+ * what outcome. The records have
  * the same format as those of value changes (audit-log.ts), with the JSON-encoded action as the key.
  */
 import { isObject } from '../api/options/checks.ts'
@@ -10,12 +11,11 @@ import { isConflict } from '../recipes/common/failures.ts'
 import { fromJson } from '../recipes/common/json.ts'
 import { retryAcrossSessions } from '../recipes/common/retries.ts'
 import type { Author } from '../recipes/config/revision-records.ts'
+import type { RevisionRecord } from '../recipes/config/revisions.ts'
 import { actionRecordsOf, witnessRecordsOf } from './audit-location.ts'
-import { authorOf, type History, type RecentChange } from './audit-log.ts'
+import { changeDeed, type Deed, type History } from './audit-log.ts'
 
-export interface Action {
-  /** The name of the action in the CLI, such as `free`, `cancel` or `pause`. */
-  readonly action: string
+export interface Action extends Deed {
   /**
    * The target of the action: the path of a lock or recipe or, for a leadership transfer, the new leader's name. Empty
    * if the action has no target.
@@ -23,20 +23,37 @@ export interface Action {
   readonly path: string
   /** The id of the affected job, task, worker or instance, or the new number of voters. */
   readonly id?: string | undefined
+  /** The name under which lists show the affected worker or instance, whose id they do not show. */
+  readonly name?: string | undefined
 }
 
-/** An audit log record: a value change or, if `action` is set, another operator action. */
-export interface RecentAction extends RecentChange, Partial<Pick<Action, 'action' | 'id'>> {}
+/** An entry of the audit log. */
+export interface RecentAction extends Author, Omit<Action, 'name'> {
+  /** The whole target as text: its path, followed by the name or id of the affected item. */
+  readonly target: string
+  /** The sequence number of the entry. For a value change, `history PATH` shows the same number. */
+  readonly number: number
+  /** When it happened. */
+  readonly at: number
+  /** The transaction that wrote the entry. */
+  readonly zxid: string
+  /** Set if older entries of the same kind are missing, and says which. */
+  readonly cut?: string | undefined
+}
 
 /** The audit log of one path, with both value changes and other operator actions. */
 export interface PathHistory extends History {
-  /** The actions other than value changes, newest first. Absent if there are none. */
+  /** The actions other than the listed changes, newest first. Absent if there are none. */
   readonly actions?: readonly RecentAction[] | undefined
 }
 
+const outcomeLengthMax = 1000
+
 /** Records an action in the audit log. Ignores any `CoordError`, because the action itself has already succeeded. */
 export async function recordAction(client: Client<Uint8Array>, action: Action, author: Author): Promise<void> {
-  const before = new Map([[JSON.stringify(action), undefined]])
+  const before = new Map([
+    [JSON.stringify({ ...action, outcome: action.outcome.slice(0, outcomeLengthMax) }), undefined],
+  ])
   try {
     // The record inherits the target's ACL, so it does not reveal the node to unauthorized clients.
     const acl = action.path.startsWith('/')
@@ -59,21 +76,32 @@ export async function recordAction(client: Client<Uint8Array>, action: Action, a
   }
 }
 
-/** Returns the recorded actions, newest first. Omits a change of a configuration while its revision says the same. */
-export async function recentActions(context: RecipeContext): Promise<readonly RecentAction[]> {
+export interface RecordedActions {
+  /** The actions that change no value, oldest first. */
+  readonly plain: readonly RecentAction[]
+  /** The operators' changes of configurations, oldest first. Each also has a revision, until that is dropped. */
+  readonly witnesses: readonly RecentAction[]
+}
+
+export async function recordedActions(context: RecipeContext): Promise<RecordedActions> {
   const [plain, witnesses] = await retryAcrossSessions(context, (session) =>
     Promise.all([actionRecordsOf(context).records(session), witnessRecordsOf(context).records(session)]),
   )
-  const actions: RecentAction[] = []
-  for (const record of [...plain, ...witnesses].sort((item, other) => (item.zxid < other.zxid ? 1 : -1))) {
-    const { keys, number, time: at, zxid, by, reason } = record
-    const stored = fromJson(new TextEncoder().encode(keys[0]))
-    if (!isObject(stored)) continue
-    const { action, path, id } = stored as Partial<Action>
-    if (typeof action !== 'string' || typeof path !== 'string') continue
-    const revision = witnesses.includes(record) && (await authorOf(context, path, zxid))
-    if (revision && revision.by === by && revision.reason === reason) continue
-    actions.push({ action, path, id: typeof id === 'string' ? id : undefined, number, at, by, reason })
-  }
-  return actions
+  return { plain: plain.flatMap(actionIn), witnesses: witnesses.flatMap(actionIn) }
+}
+
+function actionIn(record: RevisionRecord): readonly RecentAction[] {
+  const { keys, number, time: at, zxid, by, reason } = record
+  const stored = fromJson(new TextEncoder().encode(keys[0]))
+  const fields = (isObject(stored) ? stored : {}) as Readonly<Record<string, unknown>>
+  const textOf = (field: keyof Action): string | undefined =>
+    typeof fields[field] === 'string' ? fields[field] : undefined
+  const [action, path, id] = [textOf('action'), textOf('path'), textOf('id')]
+  if (action === undefined || path === undefined) return []
+  // Releases up to 0.14.0 have stored no outcome.
+  const outcome = action === 'rollback' ? `restored revision ${id}` : (textOf('outcome') ?? 'not recorded')
+  const deed =
+    action === 'create' || action === 'set' || action === 'rm' ? changeDeed(action, record) : { action, outcome }
+  const target = [path || 'the ensemble', textOf('name') ?? id].filter((part) => part !== undefined).join(' ')
+  return [{ ...deed, target, path, id, number, at, zxid: `${zxid}`, by, reason }]
 }

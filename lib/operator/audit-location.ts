@@ -17,7 +17,6 @@ import { readNode } from '../recipes/common/nodes.ts'
 import { listChildren, readChildren, statsIn } from '../recipes/common/parents.ts'
 import { below, parentOf } from '../recipes/common/paths.ts'
 import { revisionIn } from '../recipes/config/past-revisions.ts'
-import type { Author } from '../recipes/config/revision-records.ts'
 import { type RevisionRecord, Revisions } from '../recipes/config/revisions.ts'
 
 const nameLengthMax = 4096
@@ -108,9 +107,9 @@ export const witnessRevision = (
   context: RecipeContext,
   session: RecipeSession,
   action: { readonly action: string; readonly path: string; readonly id?: string },
-  { by, reason, acl }: Author & { readonly acl?: Acl },
+  note: Pick<RevisionRecord, 'by' | 'reason' | 'recursive' | 'undoes'> & { readonly acl?: Acl },
 ): Promise<readonly MultiOperation<Uint8Array>[]> =>
-  witnessRecordsOf(context).recording(session, new Map([[JSON.stringify(action), undefined]]), { by, reason, acl })
+  witnessRecordsOf(context).recording(session, new Map([[JSON.stringify(action), undefined]]), note)
 
 /** Returns the operations that mark a node's own records as superseded by a revision. */
 export async function supersedeOwn(session: RecipeSession, node: string): Promise<MultiOperation<Uint8Array>[]> {

@@ -8,11 +8,17 @@ export interface ChangeReport {
   readonly changed: number
   /** The effect of the action, or the reason why it had none. */
   readonly message: string
+  /** The address or process of the instance or worker that was changed, whose id says nothing. */
+  readonly name?: string | undefined
   /** Set if the action is not allowed in the target's current state, for example when cancelling a finished job. */
   readonly rejected?: true | undefined
 }
 
 export const changed = (message: string, count: number = 1): ChangeReport => ({ changed: count, message })
+
+/** Appends a consequence, if there is one, to the report of a change. */
+export const withConsequence = (report: ChangeReport, text: string | undefined): ChangeReport =>
+  text === undefined ? report : { ...report, message: `${report.message}; ${text}` }
 
 /**
  * Builds the report for a target that is already in the requested state. This counts as success, so actions are

@@ -1,4 +1,4 @@
-/** Searches, sorts and paginates long lists for operators, without blocking the event loop. */
+/** Sorts and paginates long lists for operators, without blocking the event loop. */
 import { inSlices } from '../api/events/slices.ts'
 import { Heap } from '../base/heap.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -8,16 +8,11 @@ export interface PartOptions {
   readonly limit?: number | undefined
   /** The number of entries to skip. Defaults to 0. */
   readonly from?: number | undefined
-  /** Matches entries whose path, id or process name (see `processName`) contains this string, ignoring case. */
+  /** Matches entries that show this text, apart from counts and times (search.ts). */
   readonly search?: string | undefined
 }
 
 export type Part = PartOptions & { readonly limit: number }
-
-export function finderOf({ search = '' }: PartOptions): (text: string) => boolean {
-  const sought = search.toLowerCase()
-  return sought === '' ? () => true : (text) => text.toLowerCase().includes(sought)
-}
 
 /** Returns one page of `entries` in sorted order. A bounded heap avoids sorting the whole list. */
 export async function partOf<T>(

@@ -12,7 +12,8 @@ import type { QueueItemOverview, QueueOverview } from '../recipes/queues/overvie
 import type { ScheduleOverview } from '../recipes/schedules/overview.ts'
 import type { ServiceOverview } from '../recipes/services/overview.ts'
 import type { TaskOverview, WorkerOverview, WorkersOverview } from '../recipes/workers/overview.ts'
-import { finderOf, type Part } from './parts.ts'
+import type { Part } from './parts.ts'
+import { finderOf } from './search.ts'
 import type { PossiblyStale, ProcessView } from './shapes.ts'
 
 export type { Trouble, TroubleKind } from '../recipes/common/troubles.ts'
@@ -90,7 +91,10 @@ export interface WorkOptions {
   readonly path?: string | undefined
   /** The maximum number of items, tasks or instances listed per recipe. Defaults to 20. */
   readonly limit?: number | undefined
-  /** Lists only one page of the recipes of one kind, sorted by path. A path that equals `search` comes first. */
+  /**
+   * Lists only one page of the recipes of one kind, sorted by path. The paths that contain `search` come first. The others
+   * follow, because the caller also searches the texts that it makes of them.
+   */
   readonly page?: (Part & { readonly kind: WorkKind }) | undefined
 }
 
@@ -105,7 +109,7 @@ export async function workOf(
   const paths = await findRecipes(context, `${context.root}${path}`.replace(/(?<=.)\/$/, ''))
   const total = Object.values(paths).reduce((sum, { length }) => sum + length, 0)
   const omitted = Object.values(paths).reduce((sum, { length }) => sum + Math.max(0, length - listedMax), 0)
-  const found = page && matchesIn(paths[page.kind], page)
+  const found = page && matchesFirst(paths[page.kind], page)
   const listedOf = (kind: WorkKind): readonly string[] => {
     if (page === undefined) return firstOf(paths[kind])
     return kind === page.kind ? (found ?? []).slice(page.from).slice(0, page.limit) : []
@@ -149,9 +153,10 @@ export async function workOf(
   return { total, ...counts, ...work, ...(unreadable.length === 0 ? {} : { unreadable }) }
 }
 
-function matchesIn(paths: readonly string[], part: Part): readonly string[] {
-  const isExact = (path: string): number => Number(path === part.search)
-  return paths.filter(finderOf(part)).sort((path, other) => isExact(other) - isExact(path) || (path < other ? -1 : 1))
+function matchesFirst(paths: readonly string[], { search }: Part): readonly string[] {
+  const isSought = finderOf(search)
+  const ranked = paths.map((path) => ({ path, rank: Number(path === search) + Number(isSought(path)) }))
+  return ranked.sort((a, b) => b.rank - a.rank || (a.path < b.path ? -1 : 1)).map(({ path }) => path)
 }
 
 /**

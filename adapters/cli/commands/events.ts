@@ -1,13 +1,19 @@
 /** The `events` command, which lists recent member events and operator actions. */
 
 import { maxOf } from '../../../lib/base/arrays.ts'
+import { entryTexts } from '../../../lib/operator/audit-text.ts'
+import type { RecentAction } from '../../../lib/operator/index.ts'
 import { setTimeout } from '../../../lib/system/ambient.ts'
 import type { Run } from '../command.ts'
 import type { MemberEvent } from '../json-output.ts'
 import { safe, timeText } from '../text.ts'
-import { whyText } from './history.ts'
 
 const followMs = 500
+
+function textOf(entry: RecentAction): string {
+  const { action, target, outcome } = entryTexts(entry)
+  return `${action} ${target}: ${outcome}${entry.reason === undefined ? '' : ` (${entry.reason})`}`
+}
 
 export const events: Run = async ({ args: [name], flags, ensemble, json, print, note }) => {
   const members =
@@ -37,7 +43,7 @@ export const events: Run = async ({ args: [name], flags, ensemble, json, print, 
     if (name !== undefined) return []
     const { address } = await ensemble.best()
     const recent = await ensemble.request(address, 'recentChanges').catch(() => [])
-    const fresh = recent.filter(({ action, at }) => action !== undefined && at > printedAt)
+    const fresh = recent.filter(({ action, at }) => action !== undefined && action !== 'publish' && at > printedAt)
     printedAt = maxOf(
       fresh.map(({ at }) => at),
       printedAt,
@@ -47,8 +53,8 @@ export const events: Run = async ({ args: [name], flags, ensemble, json, print, 
       number: event.number,
       at: event.at,
       kind: 'operator',
-      type: event.action as string,
-      text: [event.path, whyText(event)].join(' '),
+      type: event.action,
+      text: textOf(event),
     }))
   }
   for (;;) {

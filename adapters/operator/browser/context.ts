@@ -12,6 +12,8 @@ export interface Action {
   readonly title: string
   /** Explains the effect of the action. */
   readonly text?: ComponentChild
+  /** A consequence that the operator may not expect, as a clause. */
+  readonly warning?: string | undefined
   /** Returns the `embedded-coord` command that does exactly the same, or undefined if there is none. */
   command(input: string): Command | undefined
   /** The label of the button. */
@@ -36,7 +38,7 @@ export interface Action {
    */
   readonly canStop?: boolean
   /** A text field in the dialog. If `initial` is set, it is a multi-line editor. */
-  readonly input?: { readonly label: string; readonly initial?: string } | undefined
+  readonly input?: { readonly label: string; readonly initial?: string; readonly isRequired?: boolean } | undefined
   /** Loads the action that the dialog shows instead, if the row has only some of its targets. */
   readonly load?: (() => Promise<Action>) | undefined
   /** Performs the action. Resolves with a message, with the next step, or with undefined to close the dialog. */
@@ -69,8 +71,10 @@ export interface PageContext {
   readonly overview: PageOverview
   /** When the member's latest status report was received, by the browser's clock. */
   readonly cameAt: number | undefined
-  /** Whether the latest attempt to fetch the member's status failed. */
+  /** Whether the member has stopped, or the latest attempt to fetch its status failed. */
   readonly isStale: boolean
+  /** Why the page is stale, as a predicate of the member. */
+  readonly staleText: string
   /** The member's wall-clock time, as of its latest status report. */
   readonly now: number
   /** Opens the confirmation dialog of an action. Undefined if the visitor has read-only access. */

@@ -2,39 +2,45 @@
  * The Events view: this member's events, grouped into incidents with the newest first, and the recent operator changes.
  */
 import type { ComponentChild } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { finderOf } from '../../../lib/operator/search.ts'
 import type { EventView, RecentAction } from '../answers.ts'
 import { usePage } from './context.ts'
 import { clock, duration, plural, withoutGeneratedNames } from './format.ts'
+import { actionTable } from './history.ts'
 import { html } from './html.ts'
 import { type Incident, incidentsOf, stateOf } from './incidents.ts'
-import { Author, Path, Section, View } from './section.ts'
+import { Section, View } from './section.ts'
 import { type Polled, usePolled } from './server.ts'
-import { answered, table } from './table.ts'
+import { answered, usePosition } from './table.ts'
 
 const eventsMax = 1000
 
 /** Polls for the member's new events, and accumulates the last `eventsMax` of them. */
 function useEvents(): Polled<readonly EventView[]> {
   const [events, setEvents] = useState<readonly EventView[] | undefined>(undefined)
-  const last = events?.at(-1)?.number ?? 0
-  const polled = usePolled<readonly EventView[]>('events', 2000, { after: last })
-  const { value } = polled
-  const seen = useRef(value)
+  const last = events?.at(-1)
+  // The numbers restart with the member. Each answer repeats the last known event, unless that has happened.
+  const after = last === undefined ? 0 : last.number - 1
+  const polled = usePolled<readonly EventView[]>('events', 2000, { after })
+  const { value, query } = polled
   useEffect(() => {
-    if (value === undefined || value === seen.current) return
-    seen.current = value
-    const fresh = value.filter(({ number }) => number > last)
-    if (fresh.length > 0 || events === undefined) setEvents([...(events ?? []), ...fresh].slice(-eventsMax))
+    if (value === undefined || query?.['after'] !== after) return
+    if (after === 0) setEvents(value)
+    else if (value[0]?.number !== last?.number || value[0]?.at !== last?.at) setEvents(undefined)
+    else if (value.length > 1) setEvents([...(events ?? []), ...value.slice(1)].slice(-eventsMax))
   }, [value])
-  return { ...polled, value: events }
+  return events === undefined ? { error: polled.error } : { ...polled, value: events }
 }
 
 export function Incidents({ limit = eventsMax }: { limit?: number }): ComponentChild {
   const { now } = usePage()
+  const { search } = usePosition()
+  const isSought = finderOf(search)
   return answered(useEvents(), (events) => {
-    const incidents = incidentsOf(events).slice(0, limit)
-    if (incidents.length === 0) return html`<p class="empty">There are no recent events.</p>`
+    const incidents = incidentsOf(events.filter((event) => isSought(eventText(event)))).slice(0, limit)
+    if (incidents.length === 0)
+      return html`<p class="empty">${search ? 'No matches.' : 'There are no recent events.'}</p>`
     return html`<ul class="incidents">${incidents.map(
       (incident) => html`<li class="line" key=${incident.events[0]?.number}><${Line} of=${incident} now=${now} /></li>`,
     )}</ul>`
@@ -71,20 +77,6 @@ export function Events(): ComponentChild {
 function Changes(): ComponentChild {
   const changes = usePolled<readonly RecentAction[]>('changes', 3000)
   return html`<${Section} title="Changes" note="in the whole ensemble" command=${['history']}>
-    ${answered(changes, (rows) =>
-      table({
-        rows,
-        cells: (change, now) => ({
-          What: html`
-            ${change.action !== undefined && `${change.action} `}${change.path.startsWith('/') ? html`<${Path} of=${change.path} />` : change.path}
-            ${change.id !== undefined && html` <span class="soft">${change.id}</span>`}
-          `,
-          When: html`<time>${clock(change.at, now)}</time>`,
-          By: html`<${Author} of=${change} />`,
-        }),
-        keyOf: ({ path, number, action }) => `${action} ${path} ${number}`,
-        none: 'No operator changes or configuration revisions are recorded.',
-      }),
-    )}
+    ${answered(changes, (rows) => actionTable(rows, 'No operator changes or configuration revisions are recorded.'))}
   <//>`
 }

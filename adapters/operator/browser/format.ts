@@ -1,5 +1,7 @@
 /** Formats numbers, times and sizes for display. */
 
+export { withoutGeneratedNames } from '../../../lib/operator/generated-names.ts'
+
 /** Formats a duration in a single unit: `12 s`, `4 min`, `3 h` or `12 d`. */
 export function duration(ms: number): string {
   const seconds = Math.max(0, ms) / 1000
@@ -39,10 +41,3 @@ export const sentence = (text: string): string =>
 /** Warns that a change cancels the rollouts of these configurations. */
 export const rollOutText = (roots: readonly string[] = []): string =>
   roots.length === 0 ? '' : `This also cancels the open rollout of ${roots.join(' and ')}, for all of its keys.`
-
-/**
- * Shortens the paths in a string by removing the random node names that recipes generate. For example, the path of a
- * waiter's node under `/locks/ledger` becomes `/locks/ledger`.
- */
-export const withoutGeneratedNames = (text: string): string =>
-  text.replace(/(\/[^\s/,]+)\/[\da-f]{32}(?:[^\s/,]*?\d{10}(?!\d)|(?<=\/workers\/[\da-f]{32})(?![^\s/,]))/g, '$1')

@@ -1,35 +1,41 @@
 /** The History section of a node: who changed its value, when and why, and the previous values. */
 import type { ComponentChild } from 'preact'
-import type { PageChange, PageHistory } from '../answers.ts'
-import type { Action } from './context.ts'
+import { useContext } from 'preact/hooks'
+import { entryTexts } from '../../../lib/operator/audit-text.ts'
+import type { PageChange, PageHistory, RecentAction } from '../answers.ts'
+import { type Action, AsOf } from './context.ts'
 import { compact, notationsOf, textIfUtf8 } from './data.ts'
-import { clock, rollOutText, size } from './format.ts'
+import { clock, rollOutText, sentence, size } from './format.ts'
 import { html } from './html.ts'
 import { Author, Path, Section } from './section.ts'
-import { neverMs, usePolled } from './server.ts'
-import { type Cells, table } from './table.ts'
+import { usePolled } from './server.ts'
+import { type Cells, Search, table } from './table.ts'
 
 const shownMax = 200
 
 interface HistoryProps {
   readonly path: string
-  /** The zxid of the node's last change. The history is refetched whenever this prop changes. */
-  readonly change: string
+  /** The zxid of the node's last change, or undefined if there is no node. The history is refetched when it changes. */
+  readonly change: string | undefined
   /** The configurations whose rollouts a change of the node cancels. */
   readonly rollOuts: readonly string[] | undefined
 }
 
 export function History({ path, change, rollOuts }: HistoryProps): ComponentChild {
-  const { value } = usePolled<PageHistory>('history', neverMs, { path, change })
-  if (value === undefined) return undefined
-  const { changes, keys = [], actions = [] } = value
+  const { value, asOf } = usePolled<PageHistory>('history', 3000, { path, change })
+  const nodeAsOf = useContext(AsOf)
+  // A Revert must not overwrite a node that the page does not show yet.
+  if (value === undefined || (change === undefined && value.hasNode)) return undefined
+  const { changes, keys = [], actions = [], cut } = value
   if (changes.length + keys.length + actions.length === 0) return undefined
   const cells = (record: PageChange): Cells => ({
     Changed: html`<time>${clock(record.at)}</time>`,
+    Action: entryTexts(record).action,
     By: html`<${Author} of=${record} />`,
     'Value before': html`<span class="mono">${valueBefore(record)}</span>`,
   })
-  return html`<${Section} title="History" command=${['history', path]}>
+  return html`<${AsOf.Provider} value=${nodeAsOf ?? asOf}><${Section} title="History" command=${['history', path]}>
+    <${Search} />
     ${table({
       rows: changes,
       cells,
@@ -41,17 +47,31 @@ export function History({ path, change, rollOuts }: HistoryProps): ComponentChil
       cells: (record) => ({ Key: html`<${Path} of=${record.path} />`, ...cells(record) }),
       keyOf: ({ path: key, number }) => `${number} ${key}`,
     })}
-    ${table({
-      rows: actions,
-      cells: (record) => ({
-        What: html`${record.action} ${record.id}`,
-        When: html`<time>${clock(record.at)}</time>`,
-        By: html`<${Author} of=${record} />`,
-      }),
-      keyOf: ({ number }) => `${number}`,
-    })}
-  <//>`
+    ${actionTable(actions)}
+    ${cut !== undefined && html`<p class="soft more">${sentence(cut)}</p>`}
+  <//><//>`
 }
+
+/** Lists entries of the audit log, and marks where older ones are missing. */
+export const actionTable = (rows: readonly RecentAction[], none?: string): ComponentChild =>
+  table({
+    rows,
+    cells(entry, now) {
+      const { action, target, outcome } = entryTexts(entry)
+      const { path } = entry
+      return {
+        Action: action,
+        Target: path.startsWith('/') ? html`<${Path} of=${path} />${target.slice(path.length)}` : target,
+        Outcome: html`<span>${outcome}</span>`,
+        When: html`<time>${clock(entry.at, now)}</time>`,
+        By: html`<${Author} of=${entry} />`,
+      }
+    },
+    noteAfter: ({ cut }) => cut && sentence(cut),
+    keyOf: ({ path, number, action, at }) => `${at} ${action} ${path} ${number}`,
+    ...(none !== undefined && { none }),
+    paged: 'changes-',
+  })
 
 function valueBefore({ before, was, json }: PageChange): string {
   if (was === 'absent') return 'there was no node'

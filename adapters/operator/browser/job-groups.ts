@@ -1,7 +1,7 @@
 /** The groups of a job queue: their counts, limits and actions, and links to what holds a job back. */
 
 import type { ComponentChild } from 'preact'
-import { limitsText } from '../../../lib/operator/run-text.ts'
+import { groupState, limitsText } from '../../../lib/operator/run-text.ts'
 import type { GroupListOptions, GroupsView, JobView } from '../answers.ts'
 import { hrefIn, jobAddress, withParams } from './address.ts'
 import { type Action, usePage } from './context.ts'
@@ -12,7 +12,7 @@ import { alarming } from './kind.ts'
 import { Section } from './section.ts'
 import { usePolled } from './server.ts'
 import { stateCell } from './state.ts'
-import { answered, type Cells, NamePages, Search, table, useStart } from './table.ts'
+import { answered, type Cells, NamePages, table, usePosition, useStart } from './table.ts'
 
 type Group = GroupsView['groups'][number]
 
@@ -36,8 +36,8 @@ export const GroupLink = ({ name, group }: { name: string; group: string }): Com
 export function Blocker({ name, of: next }: { name: string; of: JobView['next'] }): ComponentChild {
   const blocker = next?.blockedBy
   if (blocker?.type === 'job')
-    return html` <a class="whole" href=${hrefIn('jobs', jobAddress(name, blocker.id))}>Show that job</a>`
-  return blocker?.group && html` <a class="whole" href=${groupHref(name, blocker.group)}>Show the group</a>`
+    return html` <a class="whole" href=${hrefIn('jobs', jobAddress(name, blocker.id))}>(show that job)</a>`
+  return blocker?.group && html` <a class="whole" href=${groupHref(name, blocker.group)}>(show the group)</a>`
 }
 
 const hasLimits = (limits: object): boolean => Object.values(limits).some((limit) => limit !== undefined)
@@ -51,16 +51,38 @@ export function groupCells({ waiting, running, failed, limits }: Group): Cells {
   }
 }
 
-/** The state of a group without troubles. */
-export const groupState = ({ waiting, running }: Group): string =>
-  running > 0 ? 'active' : waiting > 0 ? 'waiting' : 'idle'
+export const emptyGroup = (name: string): Group => ({
+  name,
+  waiting: 0,
+  running: 0,
+  failed: 0,
+  paused: undefined,
+  heldUntil: undefined,
+  limits: {},
+  troubles: [],
+})
+
+const pauseEffect = 'No new jobs of the group start until it is resumed. Running jobs and other groups continue.'
+
+/** Pauses a group by its name, because a group without jobs is not listed. */
+export function pausingGroup(queue: string): Action {
+  const shown = { title: `Pause a group of ${queue}?`, text: pauseEffect, verb: 'Pause a group', of: `of ${queue}` }
+  const named = (group: string): Action => changingJobs(queue, 'pauseGroup', group, shown)
+  return {
+    ...shown,
+    isUnconditional: true,
+    input: { label: 'Group', isRequired: true },
+    command: (group) => (group === '' ? undefined : named(group).command(group)),
+    run: (confirmation) => named(confirmation.input).run(confirmation),
+  }
+}
 
 export function groupActions(queue: string, { name, waiting, running, failed, paused, heldUntil }: Group): Action[] {
   const of = `group ${name}`
   const total = waiting + running + failed
   const pausing = changingJobs(queue, 'pauseGroup', name, {
     title: `Pause the ${of} of ${queue}?`,
-    text: 'No new jobs of the group start until it is resumed. Running jobs and other groups continue.',
+    text: pauseEffect,
     verb: 'Pause',
     of,
     isUnconditional: true,
@@ -108,15 +130,15 @@ export function groupActions(queue: string, { name, waiting, running, failed, pa
 /** Lists a queue's limits and groups. Renders nothing if the queue has neither. */
 export function Groups({ name }: { name: string }): ComponentChild {
   const start = useStart()
+  const search = usePosition().search || undefined
   const { params, setParams } = usePage()
   const trouble = params.get('trouble') ?? undefined
-  const list = usePolled<GroupsView>('groups', 2000, { name, trouble, after: start.after, limit: pageSize + 1 })
+  const list = usePolled<GroupsView>('groups', 2000, { name, search, trouble, after: start.after, limit: pageSize + 1 })
   const { groups = [], limits = {} } = list.value ?? {}
   if (groups.length === 0 && !hasLimits(limits) && start.typed === '' && trouble === undefined) return undefined
   const next = groups[pageSize]?.name
   const note = hasLimits(limits) ? `the queue has ${limitsText(limits)}` : undefined
   return html`<${Section} title="Groups" note=${note} command=${{ args: ['jobs', name], flags: { groups: true } }}>
-    ${(next !== undefined || start.typed !== '') && html`<${Search} list=${start} hint="Jump to a group" />`}
     <select class="filter" aria-label="Filter the groups" value=${trouble ?? ''}
       onChange=${(event: Event) => setParams({ trouble: (event.target as HTMLSelectElement).value, start: '' })}>
       ${Object.entries(filters).map(([value, label]) => html`<option value=${value}>${label}</option>`)}
@@ -131,11 +153,8 @@ export function Groups({ name }: { name: string }): ComponentChild {
         }),
         actions: (group) => groupActions(name, group),
         keyOf: (group) => group.name,
-        none: trouble
-          ? 'No matches.'
-          : start.typed === ''
-            ? 'No group has jobs.'
-            : 'No group names sort at or after this name.',
+        none: trouble ? 'No matches.' : start.typed === '' ? 'No group has jobs.' : 'There are no more groups.',
+        isSearched: true,
       }),
     )}
     <${NamePages} list=${start} next=${next} />

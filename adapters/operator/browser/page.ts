@@ -74,14 +74,10 @@ function Page(): ComponentChild {
   const [hash, setParams] = useHash(close)
   const [address, params] = [addressOf(hash), paramsOf(hash)]
   const { value, error, at: cameAt } = overview
-  const isStale = error !== undefined
-  const mayAct = value?.access === 'change' && isSecureContext
+  const isClosed = value?.state === 'closed'
+  const isStale = error !== undefined || isClosed
+  const mayAct = value?.access === 'change' && isSecureContext && !isClosed
   useEffect(close, [mayAct])
-  // Count connection outages, and use the count to reset the event list. The member may have restarted during an
-  // outage, which invalidates the accumulated events.
-  const outages = useRef({ count: 0, isOut: false })
-  if (error === undefined && outages.current.isOut) outages.current.count += 1
-  outages.current.isOut = error !== undefined
   const view = Object.hasOwn(views, address.view) ? address.view : ''
   const [title, Shown] = views[view] as View
   const main = useRef<HTMLElement>(null)
@@ -91,16 +87,17 @@ function Page(): ComponentChild {
   document.title = `${warning}${title} · ${value?.name ?? 'embedded-coord'}`
   // A denial unmounts every view, and with it all data that the views hold.
   if (value === undefined)
-    return html`<main class="alone"><h1 class=${isStale ? 'bad' : 'soft'}>${isStale ? sentence(error.message) : 'Loading…'}</h1></main>`
-  const hasEvents = view === '' || view === 'events'
+    return html`<main class="alone"><h1 class=${isStale ? 'bad' : 'soft'}>${sentence(error?.message ?? '') || 'Loading…'}</h1></main>`
   // A view must not show the data of the previous group or job under the title of the next.
-  const key = JSON.stringify([view, of, params.get('group'), params.get('job'), hasEvents && outages.current.count])
+  const key = JSON.stringify([view, of, params.get('group'), params.get('job')])
   const act = mayAct ? setOpen : undefined
-  const context: PageContext = { overview: value, cameAt, isStale, now: value.at, act, params, setParams }
+  const staleText = isClosed ? 'has stopped' : 'does not respond'
+  const since = isClosed ? '' : `, from ${clock(cameAt as number)}`
+  const context: PageContext = { overview: value, cameAt, isStale, staleText, now: value.at, act, params, setParams }
   return html`<${Context.Provider} value=${context}>
     <${Navigation} overview=${overview} view=${view} />
     <main ref=${main} tabindex="-1" aria-label=${title} class=${isStale ? 'stale' : undefined}>
-      ${isStale && view !== '' && html`<p class="banner bad">${value.name} does not respond. Showing its last known state, from ${clock(cameAt as number)}.</p>`}
+      ${isStale && view !== '' && html`<p class="banner bad">${value.name} ${staleText}. Showing its last known state${since}.</p>`}
       ${!isStale && view !== '' && !value.serving && html`<${Outage} overview=${value} />`}
       <${Shown} key=${key} of=${address.of} />
     </main>
@@ -125,7 +122,7 @@ function Navigation({ overview, view }: { overview: Polled<PageOverview>; view: 
   }, [view])
   return html`<header>
     <div class="who">
-      <i class=${`dot ${error !== undefined ? '' : value?.serving === true ? 'good' : 'bad'}`} />
+      <i class=${`dot ${error !== undefined || value?.state === 'closed' ? '' : value?.serving === true ? 'good' : 'bad'}`} />
       <strong>${value?.name}</strong>
       <${Pulse} overview=${overview} />
     </div>

@@ -1,15 +1,15 @@
 /** Components that all views share: headings with the equivalent CLI command, and labels for nodes and processes. */
 import type { ComponentChild } from 'preact'
-import { processName } from '../../../lib/operator/process-name.ts'
+import { processName, workerName } from '../../../lib/operator/process-name.ts'
 import type { ChangeView, ProcessView } from '../answers.ts'
 import { hrefOf } from './address.ts'
 import { type Command, commandLine } from './command.ts'
 import { count, withoutGeneratedNames } from './format.ts'
 import { html } from './html.ts'
-import { type Cells, type TableProps, table, written } from './table.ts'
+import { type Cells, Search, type TableProps, table, written } from './table.ts'
 
 interface SectionProps {
-  readonly title: ComponentChild
+  readonly title: string
   /** A short annotation after the title, such as a count. */
   readonly note?: ComponentChild
   /** The arguments of the equivalent CLI command, or the command with its flags. */
@@ -20,22 +20,25 @@ interface SectionProps {
 interface ViewProps extends SectionProps {
   /** The name and title of the parent view, for the back link. */
   readonly up?: readonly [view: string, title: string] | undefined
+  /** Set if the view places the search field by itself. */
+  readonly placesSearch?: boolean
 }
 
-/** The common layout of a view: a back link, the title and the content. The title is the page's only `h1`. */
-export function View({ title, note, command, up, children }: ViewProps): ComponentChild {
+/** The common layout of a view: a back link, the title, the search and the content. The title is the page's only `h1`. */
+export function View({ title, note, command, up, placesSearch = false, children }: ViewProps): ComponentChild {
   return html`
     ${up !== undefined && html`<a class="up" href=${`#${up[0]}`}>‹ ${up[1]}</a>`}
     <div class="title">
       <h1>${title}</h1>
       <${Aside} note=${note} command=${command} />
     </div>
+    ${!placesSearch && html`<${Search} />`}
     ${children}
   `
 }
 
 export function Section({ title, note, command, children }: SectionProps): ComponentChild {
-  return html`<section>
+  return html`<section data-title=${title}>
     <div class="title">
       <h2>${title}</h2>
       <${Aside} note=${note} command=${command} />
@@ -61,18 +64,26 @@ function Aside({ note, command }: Pick<SectionProps, 'note' | 'command'>): Compo
   `
 }
 
+/** Links to the sections with these titles, which can be far down the page. An `href` would change the view. */
+export function Contents({ of: titles }: { of: readonly string[] }): ComponentChild {
+  const show = (title: string): void => document.querySelector(`section[data-title="${title}"]`)?.scrollIntoView()
+  return html`<nav class="contents" aria-label="Sections"><span class="soft">Go to</span>${titles.map(
+    (title) => html`<button class="quiet" onClick=${() => show(title)}>${title}</button>`,
+  )}</nav>`
+}
+
 /** Renders a view's summary statistics as a description list. */
 export const figures = (cells: Cells): ComponentChild =>
   html`<dl class="facts">${Object.entries(cells).map(
     ([title, cell]) => html`<div><dt>${title}</dt><dd>${written(cell)}</dd></div>`,
   )}</dl>`
 
-/** Renders the first items of a long list in a table cell, followed by the number of omitted items. */
-export function firstOf(shown: readonly ComponentChild[], total: number): ComponentChild {
+/** Renders the first items of a long list in a table cell, and links the number of omitted items to `href`. */
+export function firstOf(shown: readonly ComponentChild[], total: number, href?: string): ComponentChild {
   const more = total - shown.length
   return html`
     <ul class="stack">${shown.map((item) => html`<li>${item}</li>`)}</ul>
-    ${more > 0 && html`<span class="soft">${shown.length > 0 && ' and '}${count(more)} more</span>`}
+    ${more > 0 && html` <${href === undefined ? 'span' : 'a'} class=${href === undefined ? 'soft' : 'whole'} href=${href}>and ${count(more)} more<//>`}
   `
 }
 
@@ -88,23 +99,15 @@ export function Id({ of: id }: { of: string }): ComponentChild {
  * Renders a process as its member name and pid. For a remote client, renders its address and the member that it
  * connects through.
  */
-export function Process({ of: process }: { of: ProcessView }): ComponentChild {
-  const [first, ...rest] = processName(process).split(/ (?=pid |through )/)
-  return html`<span>${first} <span class="soft">${rest.join(' ')}</span></span>`
-}
+export const Process = ({ of: process }: { of: ProcessView }): ComponentChild => withSoftDetails(processName(process))
 
-/**
- * Renders the process that is running a job or task. If the worker has a different name than its ensemble member, the
- * worker's name is shown first.
- */
-export function WorkerOf({
-  of: { worker, ...process },
-}: {
-  of: ProcessView & { worker?: string | undefined }
-}): ComponentChild {
-  if (process.member === undefined && process.pid === undefined) return html`<span>${worker ?? '–'}</span>`
-  const isOther = worker !== undefined && worker !== process.member
-  return html`<span>${isOther && `${worker}: `}<${Process} of=${process} /></span>`
+/** Renders the process that is running a job or task. */
+export const WorkerOf = ({ of: run }: { of: Parameters<typeof workerName>[0] }): ComponentChild =>
+  withSoftDetails(workerName(run) || '–')
+
+function withSoftDetails(name: string): ComponentChild {
+  const [first, ...rest] = name.split(/ (?=pid |through )/)
+  return html`<span>${first} <span class="soft">${rest.join(' ')}</span></span>`
 }
 
 /** Renders the author of a change, and the reason if one was given. */

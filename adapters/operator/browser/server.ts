@@ -13,6 +13,9 @@ export class ServerError extends Error {
   }
 }
 
+/** The failure of a change that may have been made nevertheless. */
+export class UnknownOutcome extends Error {}
+
 export type Query = Readonly<Record<string, string | number | undefined>>
 
 /** The timeout for queries. If the server takes longer, its process is assumed to be stalled. */
@@ -33,9 +36,14 @@ export async function request(query: Query, init: RequestInit = {}): Promise<Res
   throw new ServerError(response.status, code, message ?? `the server responded with status ${response.status}`)
 }
 
-/** Whether the server has denied a request or not found its target, as opposed to being unable to answer. */
+/**
+ * Whether the server has rejected a request, as opposed to being unable to answer. That includes status 500, with which
+ * a login reports that it has thrown, for example for an expired token.
+ */
 const isDenial = (error: unknown): boolean =>
-  error instanceof ServerError && error.status < 500 && error.status !== 408 && error.status !== 429
+  error instanceof ServerError && error.status <= 500 && error.status !== 408 && error.status !== 429
+
+export const isMissing = (error: unknown): boolean => error instanceof ServerError && error.status === 404
 
 /** Parses an error body. It may not be JSON if the response came from a proxy. */
 function parse(text: string): { readonly code?: string; readonly message?: string } {
@@ -64,9 +72,9 @@ export async function changeJson<T>(name: string, body: object): Promise<T> {
   try {
     return (await (await change(name, body)).json()) as T
   } catch (error) {
-    if (isDenial(error) || (error instanceof ServerError && error.status === 500)) throw error
+    if (isDenial(error)) throw error
     const advice = 'The change may still have been made: close this dialog, and check before you try again'
-    throw new Error(`${(error as Error).message}. ${advice}`)
+    throw new UnknownOutcome(`${(error as Error).message}. ${advice}`)
   }
 }
 

@@ -8,7 +8,7 @@ import { clock, count, duration, plural, withoutGeneratedNames } from './format.
 import { html } from './html.ts'
 import { age } from './kind.ts'
 import { firstOf, Path, Process, Section, View } from './section.ts'
-import { amount, answered, idOf, Pages, Search, table, useList } from './table.ts'
+import { amount, answered, idOf, Pages, table, useList } from './table.ts'
 
 /** The maximum number of nodes listed in a row. */
 const namedMax = 3
@@ -24,7 +24,6 @@ function Processes(): ComponentChild {
   const lost = overview.lostSessions.slice(0, lostMax)
   const list = useList<ProcessList>('processes')
   return html`<${View} title="Sessions" note=${list.value && `of ${plural(list.value.total, 'process', 'processes')}`} command=${['sessions']}>
-    <${Search} list=${list} hint="Find a process or a session" />
     ${answered(
       list,
       ({ processes, total }) => html`
@@ -38,7 +37,8 @@ function Processes(): ComponentChild {
           Oldest: age(sum.since, now),
         }),
         keyOf: processName,
-        none: 'No matches.',
+        none: 'There are none.',
+        isSearched: true,
       })}
       <${Pages} list=${list} total=${total} />
     `,
@@ -55,7 +55,7 @@ function Processes(): ComponentChild {
 
 /** Lists the sessions of a single process. */
 function SessionsOf({ process }: { process: string }): ComponentChild {
-  const list = useList<SessionList>('sessions', { search: process })
+  const list = useList<SessionList>('sessions', { process })
   return html`<${View} title=${process} note=${list.value && plural(list.value.total, 'session')} up=${['sessions', 'Sessions']}>
     <p><a href=${withParams('#locks', { search: process })}>Locks held or awaited by this process</a></p>
     ${answered(
@@ -74,6 +74,7 @@ function SessionsOf({ process }: { process: string }): ComponentChild {
         }),
         keyOf: idOf,
         none: 'This process has no sessions.',
+        isSearched: true,
       })}
       <${Pages} list=${list} total=${total} />
     `,

@@ -1,10 +1,13 @@
-/** A responsive table component, with search and pagination. */
+/** A responsive table component with pagination. A page has one search, which applies to all of its tables. */
 import type { ComponentChild } from 'preact'
+import { useEffect } from 'preact/hooks'
+import { finderOf } from '../../../lib/operator/search.ts'
 import { Buttons } from './action.ts'
 import { type Action, AsOf, usePage } from './context.ts'
 import { clock, count, sentence } from './format.ts'
 import { html } from './html.ts'
-import { type Polled, type Query, usePolled } from './server.ts'
+import { isMissing, type Polled, type Query, usePolled } from './server.ts'
+import { elementsIn, shownText } from './shown-text.ts'
 
 /** The cells of a row, keyed by column title. An undefined cell is rendered as a dash. */
 export type Cells = Readonly<Record<string, ComponentChild | Amount>>
@@ -29,57 +32,75 @@ export interface TableProps<T> {
   readonly cells: (row: T, now: number) => Cells
   /** Returns the operator actions that are available for a row. */
   readonly actions?: (row: T) => readonly Action[]
+  /** Returns a line to show below a row. */
+  readonly noteAfter?: (row: T) => string | undefined
   /** Returns the unique key of a row. */
   readonly keyOf: (row: T) => string
   /** The message for an empty table. Without it, an empty table renders nothing. */
   readonly none?: string
   /**
-   * Set if the table searches the keys and paginates by itself, because `rows` is not just one page. The value is the
-   * prefix of the table's parameters in the address.
+   * Set if the table paginates by itself, because `rows` is not just one page. The value is the prefix of the table's
+   * parameter in the address.
    */
   readonly paged?: string
+  /** The number of rows on such a page. */
+  readonly size?: number
   /** The length of the whole list, if `rows` is only its beginning. */
   readonly total?: number
+  /** Set if the member has applied the search. Any other table finds the text of its cells. */
+  readonly isSearched?: boolean
+  /** Returns the content of a row's own page, whose tables the search also covers. */
+  readonly pageOf?: (row: T) => ComponentChild
 }
-
-/** The number of rows above which a table gets a search field. */
-export const searchedAbove = 15
 
 export const idOf = ({ id }: { readonly id: string }): string => id
 
 /** Creates a `Table` element. Unlike an `html` template, this function type-checks the props. */
 export const table = <T>(props: TableProps<T>): ComponentChild => html`<${Table} ...${props} />`
 
-function Table<T>({ rows, none, paged, total = rows.length, ...columns }: TableProps<T>): ComponentChild {
+/** Returns the texts of a row, and of the tables on its page. */
+function textsOf<T>({ cells, pageOf }: TableProps<T>, row: T, now: number): readonly string[] {
+  const tables = elementsIn(pageOf?.(row)).flatMap(({ type, props }) =>
+    type === Table ? [props as unknown as TableProps<unknown>] : [],
+  )
+  return [
+    ...Object.values(cells(row, now)).map((cell) => shownText(written(cell))),
+    ...tables.flatMap((inner) => inner.rows.flatMap((item) => textsOf(inner, item, now))),
+  ]
+}
+
+function Table<T>(props: TableProps<T>): ComponentChild {
+  const { rows, none, paged, size = pageRows, total = rows.length, isSearched = false, keyOf } = props
+  const { now } = usePage()
   const position = usePosition(paged)
-  if (rows.length === 0) return none && html`<p class="empty">${none}</p>`
-  if (paged === undefined) return html`<${Rows} ...${columns} rows=${rows} />`
-  const { typed, search, from } = position
-  const matches = rows.filter((row) => columns.keyOf(row).toLowerCase().includes(search.toLowerCase()))
-  const isExact = (row: T): number => Number(columns.keyOf(row) === search)
-  const page = matches.sort((row, other) => isExact(other) - isExact(row)).slice(from, from + pageRows)
+  const { search, from } = position
+  const isSought = finderOf(search)
+  const isExact = (row: T): number => Number(keyOf(row) === search)
+  const isFound = (row: T): boolean => isExact(row) === 1 || textsOf(props, row, now).some((text) => isSought(text))
+  const matches = search === '' || isSearched ? rows : rows.filter(isFound).sort((a, b) => isExact(b) - isExact(a))
+  const page = paged === undefined ? matches : matches.slice(from, from + size)
+  const empty = search !== '' && (rows.length > 0 || (isSearched && none !== undefined)) ? 'No matches.' : none
   return html`
-    ${(total > searchedAbove || typed !== '') && html`<${Search} list=${position} hint="Find a name" />`}
-    ${page.length === 0 ? html`<p class="empty">No matches.</p>` : html`<${Rows} ...${columns} rows=${page} />`}
+    ${page.length === 0 ? empty && html`<p class="empty">${empty}</p>` : html`<${Rows} ...${props} rows=${page} />`}
     ${search !== '' && total > rows.length && html`<p class="soft">The search covers the first ${count(rows.length)} of ${count(total)}.</p>`}
-    <${Pages} list=${position} total=${search === '' ? total : matches.length} />
+    ${paged !== undefined && html`<${Pages} list=${position} size=${size} total=${search === '' ? total : matches.length} />`}
   `
 }
 
 /** Cells up to this many characters are never wrapped or truncated. */
 const uncutMax = 24
 
-function Rows<T>({ rows, cells, actions, keyOf }: TableProps<T>): ComponentChild {
+function Rows<T>({ rows, cells, actions, noteAfter, keyOf, isSearched }: TableProps<T>): ComponentChild {
   const { now } = usePage()
   const shown = rows.map((row) => Object.entries(cells(row, now)))
   const classOf = (cell: Cells[string]): string => (typeof cell === 'number' || isAmount(cell) ? 'number' : '')
-  return html`<table>
+  return html`<table data-searched=${isSearched}>
     <thead><tr>
       ${shown[0]?.map(([title, cell]) => html`<th class=${classOf(cell)}>${title}</th>`)}
       ${actions !== undefined && html`<th class="do"></th>`}
     </tr></thead>
-    <tbody>${rows.map(
-      (row, at) => html`<tr key=${keyOf(row)}>
+    <tbody>${rows.flatMap((row, at) => [
+      html`<tr key=${keyOf(row)}>
         ${shown[at]?.map(([title, cell], index) => {
           const text = written(cell)
           const isLong = typeof text === 'string' && text.length > uncutMax
@@ -89,7 +110,9 @@ function Rows<T>({ rows, cells, actions, keyOf }: TableProps<T>): ComponentChild
         })}
         ${actions !== undefined && html`<td class="do"><${Buttons} of=${actions(row)} /></td>`}
       </tr>`,
-    )}</tbody>
+      noteAfter?.(row) &&
+        html`<tr class="note"><td class="soft" colspan=${shown[at]?.length}>${noteAfter(row)}</td></tr>`,
+    ])}</tbody>
   </table>`
 }
 
@@ -100,7 +123,7 @@ function Rows<T>({ rows, cells, actions, keyOf }: TableProps<T>): ComponentChild
 export function answered<T>(polled: Polled<T>, show: (value: T) => ComponentChild): ComponentChild {
   const { value, error } = polled
   if (value === undefined)
-    return html`<p class=${error === undefined ? 'empty' : 'bad'}>${error === undefined ? 'Loading…' : sentence(error.message)}</p>`
+    return html`<p class=${error === undefined || isMissing(error) ? 'empty' : 'bad'}>${error === undefined ? 'Loading…' : sentence(error.message)}</p>`
   return html`<${Answer} of=${polled}>${show(value)}<//>`
 }
 
@@ -114,6 +137,8 @@ function Answer({ of: { error, at, asOf }, children }: { of: Polled<unknown>; ch
 }
 
 export const pageRows = 100
+/** The number of rows that are fetched for a search in the browser. */
+export const searchedMax = 10_000
 
 /** The search and the page of a list, which the address holds. */
 export interface Position {
@@ -121,23 +146,23 @@ export interface Position {
   readonly typed: string
   readonly search: string
   readonly from: number
-  /** Sets the search string, and returns to the first page. */
+  /** Sets the search string, and returns to the first page of every list. */
   readonly find: (search: string) => void
   readonly go: (from: number) => void
 }
 
-/** Lists that share a page need different prefixes. */
+/** Lists that share a page share its search, but need different prefixes for their positions. */
 export function usePosition(prefix: string = ''): Position {
   const { params, setParams } = usePage()
-  const typed = params.get(`${prefix}search`) ?? ''
+  const typed = params.get('search') ?? ''
   const from = Number(params.get(`${prefix}from`))
-  const pages = [...params.keys()].filter((name) => name.startsWith(prefix) && name.endsWith('from'))
+  const pages = [...params.keys()].filter((name) => name.endsWith('from') || name === 'start')
   const firstPages = Object.fromEntries(pages.map((name) => [name, 0]))
   return {
     typed,
     search: typed.trim(),
     from: Number.isSafeInteger(from) && from > 0 ? from : 0,
-    find: (text) => setParams({ ...firstPages, [`${prefix}search`]: text }),
+    find: (text) => setParams({ ...firstPages, search: text }),
     go: (to) => setParams({ [`${prefix}from`]: Math.max(0, to) }),
   }
 }
@@ -149,18 +174,21 @@ export function useList<T>(method: string, of: Query = {}): Polled<T> & Position
   return { ...usePolled<T>(method, 2000, { search: search || undefined, from, limit: pageRows, ...of }), ...position }
 }
 
-interface SearchProps {
+interface FieldProps {
   readonly list: Pick<Position, 'typed' | 'find'>
   readonly hint: string
 }
 
-export function Search({ list: { typed, find }, hint }: SearchProps): ComponentChild {
+export const Search = (): ComponentChild => html`<${Field} list=${usePosition()} hint="Search this page" />`
+
+export function Field({ list: { typed, find }, hint }: FieldProps): ComponentChild {
   return html`<input type="search" class="search" placeholder=${hint} aria-label=${hint} value=${typed}
     onInput=${(event: InputEvent) => find((event.target as HTMLInputElement).value)} />`
 }
 
 interface PagesProps {
-  readonly list: Position
+  /** With `query`, the request that has produced `total`. */
+  readonly list: Position & Pick<Polled<unknown>, 'query'>
   readonly total: number
   /** Whether the list is at least `total` long, because the member has not counted the rest. */
   readonly isOpen?: boolean
@@ -169,10 +197,14 @@ interface PagesProps {
 }
 
 /** Renders the pagination controls and the current range, such as `101–200 of 5,000`. */
-export function Pages({ list: { from, go }, total, isOpen = false, size = pageRows }: PagesProps): ComponentChild {
-  if (total <= size && from === 0) return undefined
+export function Pages({ list, total, isOpen = false, size = pageRows }: PagesProps): ComponentChild {
+  const { from, go, search, query } = list
   const last = Math.min(total, from + size)
   const lastPage = Math.floor((total - 1) / size) * size
+  // A list that has shrunk moves to its last page.
+  const isBeyond = from > 0 && from >= total && (query === undefined || (query['search'] ?? '') === search)
+  useEffect(() => void (isBeyond && go(lastPage)), [isBeyond, lastPage])
+  if (total <= size && from === 0) return undefined
   return html`<nav class="pages" aria-label="Pages">
     <button disabled=${from === 0} onClick=${() => go(Math.min(from - size, lastPage))}>Previous</button>
     <span>${from >= total ? 'none' : `${count(from + 1)}–${count(last)}`}${!(isOpen && last < total) && ` of ${count(total)}`}</span>
@@ -196,7 +228,7 @@ export function useStart(): Pick<Position, 'typed' | 'find'> & { readonly after:
 }
 
 /** Renders the pagination controls of a list that is sorted by name. `next` is the first name of the next page. */
-export function NamePages({ list, next }: { list: SearchProps['list']; next: string | undefined }): ComponentChild {
+export function NamePages({ list, next }: { list: FieldProps['list']; next: string | undefined }): ComponentChild {
   if (list.typed === '' && next === undefined) return undefined
   return html`<nav class="pages" aria-label="Pages">
     <button disabled=${list.typed === ''} onClick=${() => list.find('')}>First</button>

@@ -9,8 +9,8 @@ import { clock, count, duration, size } from './format.ts'
 import { History } from './history.ts'
 import { html } from './html.ts'
 import { Process, View } from './section.ts'
-import { change, type Polled, ServerError, usePolled } from './server.ts'
-import { answered, NamePages, Search, useStart } from './table.ts'
+import { change, isMissing, type Polled, usePolled } from './server.ts'
+import { answered, Field, NamePages, useStart } from './table.ts'
 import { Sizes } from './usage.ts'
 import { Value } from './value.ts'
 
@@ -21,9 +21,9 @@ export function Tree({ of: path = '/' }: { of: string | undefined }): ComponentC
   const node = usePolled<PageNode>('node', 2000, { path })
   // For a leaf node, list its siblings, so that the list stays the same while the user clicks from leaf to leaf.
   const parent = useRef(path)
-  if (node.error instanceof ServerError && node.error.status === 404) parent.current = parentOf(path)
+  if (isMissing(node.error)) parent.current = parentOf(path)
   else if (node.value?.path === path) parent.current = node.value.stat.numChildren === 0 ? parentOf(path) : path
-  return html`<${View} title="Tree" command=${['get', path]}>
+  return html`<${View} title="Tree" placesSearch command=${['get', path]}>
     <${Crumbs} path=${path} />
     <div class="tree">
       <${Children} key=${parent.current} parent=${parent.current} path=${path} />
@@ -72,7 +72,7 @@ function Children({ parent, path }: { parent: string; path: string }): Component
     )}</ul>
   `
   return html`<div>
-    ${(total > pageSize || start.typed !== '') && html`<${Search} list=${start} hint="Jump to a name" />`}
+    ${(total > pageSize || start.typed !== '') && html`<${Field} list=${start} hint="Jump to a name" />`}
     <div class="children">${answered(list, show)}</div>
     <${NamePages} list=${start} next=${next} />
   </div>`
@@ -81,7 +81,11 @@ function Children({ parent, path }: { parent: string; path: string }): Component
 function Node({ path, node }: { path: string; node: Polled<PageNode> }): ComponentChild {
   // Until the next response arrives, the value is that of the previous path.
   const own = node.value === undefined || node.value.path === path ? node : { error: node.error }
-  return html`<div>${answered(own, (value) => html`<${Details} of=${value} />`)}</div>`
+  const { values } = usePage().overview
+  return html`<div>
+    ${answered(own, (value) => html`<${Details} of=${value} />`)}
+    ${values && isMissing(own.error) && html`<${History} path=${path} />`}
+  </div>`
 }
 
 function Details({ of: node }: { of: PageNode }): ComponentChild {

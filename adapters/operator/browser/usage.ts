@@ -6,7 +6,7 @@ import { hrefOf } from './address.ts'
 import { plural, size } from './format.ts'
 import { html } from './html.ts'
 import { request } from './server.ts'
-import { amount, Pages, type Position, pageRows, table, usePosition } from './table.ts'
+import { amount, pageRows, Search, table, usePosition } from './table.ts'
 
 /** The number of subtrees that one measurement lists, so that turning a page seldom needs another. */
 const measuredAtOnce = 1000
@@ -31,15 +31,18 @@ export function Sizes({ path }: { path: string }): ComponentChild {
   const isPending = result === 'pending'
   return html`<div class="sizes">
     <p><button type="button" disabled=${isPending} onClick=${measure}>${isPending ? 'Measuring…' : 'Measure subtrees'}</button></p>
-    ${result instanceof Error ? html`<p class="bad">${result.message}</p>` : typeof result === 'object' && figures(result, page)}
+    ${result instanceof Error ? html`<p class="bad">${result.message}</p>` : typeof result === 'object' && figures(result)}
   </div>`
 }
 
-function figures({ nodes, bytes, total, children }: Usage, page: Position): ComponentChild {
+function figures({ nodes, bytes, total, children }: Usage): ComponentChild {
   return html`
     <p role="status">${size(bytes)} of names and values in ${plural(nodes, 'node')}</p>
+    <${Search} />
     ${table({
-      rows: children.slice(page.from, page.from + pageRows),
+      rows: children,
+      paged: 'sizes-',
+      total,
       keyOf: (child) => child.path,
       cells: (child) => ({
         Subtree: html`<a href=${hrefOf(child.path)}>${child.path}</a>`,
@@ -47,6 +50,5 @@ function figures({ nodes, bytes, total, children }: Usage, page: Position): Comp
         Nodes: child.nodes,
       }),
     })}
-    <${Pages} list=${page} total=${total} />
   `
 }

@@ -33,6 +33,8 @@ export interface ScheduleOverview {
   readonly paused: SchedulePause | undefined
   /** Set if the last run has no outcome, and either its process is gone or it has outlasted the next run's time. */
   readonly unfinished?: 'interrupted' | 'overdue' | undefined
+  /** Set while a run that an operator has requested has not started. */
+  readonly isRequested?: true
   /** Set if the schedule's record has an unexpected format. */
   readonly isDamaged?: true
   /** For a repeating job, the name of its queue and the id of its jobs. */
@@ -80,6 +82,7 @@ export async function scheduleOverview(context: RecipeContext, path: string): Pr
   return {
     path,
     ...(unfinished && { unfinished }),
+    ...(stored?.isWanted === true && { isRequested: true }),
     ...(found !== undefined && stored === undefined && { isDamaged: true }),
     times: zone === undefined ? text : `${text} ${zone}`,
     nextAt: leader === undefined ? undefined : next,

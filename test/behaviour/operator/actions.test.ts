@@ -44,7 +44,7 @@ describe('the audit log of operator actions @slow', () => {
       [
         ['transfer', '', undefined, by, 'a new disk'],
         ['voters', '', '3', by, 'the others move'],
-        [undefined, '/locks/ledger', undefined, by, 'by mistake'],
+        ['set', '/locks/ledger', undefined, by, 'by mistake'],
         ['drain', '/pictures', worker.id, by, 'its disk is full'],
         ['cancel', '/jobs/mails', job.id, by, undefined],
         ['pause', '/jobs/mails', undefined, by, 'spam'],

@@ -27,7 +27,7 @@ describe('the operator API for queues, schedules and tasks', () => {
       return [found, ...queues.map(({ path }) => path)]
     }
     assert.deepEqual(await list({ from: 1049 }), [1050, '/shelves/2049'])
-    assert.deepEqual(await list({ search: 'S/204' }), [10, '/shelves/2040', '/shelves/2041'])
+    assert.deepEqual(await list({ search: 'S/204' }), [1050, '/shelves/2040', '/shelves/2041'])
   })
 
   it('lists queue items with their consumers and attempt counts', async () => {

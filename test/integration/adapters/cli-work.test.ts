@@ -34,7 +34,7 @@ describe('the CLI', () => {
     assert.match((await cli('history', '/limit')).error, /no operator changes .* for this node/)
     assert.equal((await cli('set', '/limit', '0', '--reason', 'too many mails')).code, 0)
     const { out } = await cli('history', '/limit')
-    assert.match(out, /^now: 0\nCHANGE .*\n1 +20\S+ \S+Z +operator .+ \(pid \d+\) +100 +too many mails\n$/)
+    assert.match(out, /^now: 0\nCHANGE .*\n1 +20\S+ \S+Z +set +operator .+ \(pid \d+\) +100 +too many mails\n$/)
     assert.match((await cli('get', '/limit', '-s')).error, /by operator .*: "too many mails"/)
     assert.equal((await cli('revert', '/limit', '--reason', 'a mistake')).out, 'now: 100\n')
     assert.equal((await coord.getData('/limit')).data, 100)
@@ -50,7 +50,10 @@ describe('the CLI', () => {
     await coord.lock('/locks/ledger')
     assert.match((await cli('free', '/locks/ledger', '--reason', 'the import hangs')).out, /has released it/)
     const { out } = await cli('history', '/locks/ledger')
-    assert.match(out, /\nWHEN .*\n20\S+ \S+Z +operator .+ \(pid \d+\) +free: the import hangs\n$/)
+    assert.match(
+      out,
+      /\nWHEN .*\n20\S+ \S+Z +free +\/locks\/ledger +operator .+ \(pid \d+\) +one pid \d+ has released it +the import hangs\n$/,
+    )
   })
 
   it('lists and modifies queues, schedules, workers, services and configuration', async () => {

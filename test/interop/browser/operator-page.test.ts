@@ -373,7 +373,7 @@ describe('the dashboard in Chromium', () => {
     )
     await page.until(includes('dialog', 'npx --no embedded-coord free /locks/ledger'))
     await page.evaluate(press('Free').replace('document', "document.querySelector('dialog')"))
-    await page.until(includes('dialog', 'orders-1 has released it.'))
+    await page.until(includes('dialog', `orders-1 pid ${fleet[0].pid} has released it.`))
     await page.press('Escape')
     await page.until(`/^.locks.ledger orders-2/.test(${row('/locks/ledger')})`)
   })

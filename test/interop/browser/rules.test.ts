@@ -10,11 +10,12 @@ import { tmpdir } from 'node:os'
 import { Readable } from 'node:stream'
 import { mock } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { withParams } from '../../../adapters/operator/browser/address.ts'
 import { Operator } from '../../../lib/operator/index.ts'
 import { runCli } from '../../integration/adapters/run-cli.ts'
 import { until } from '../../support/until.ts'
 import { Chromium } from './chromium.ts'
-import { createTargets, type Offer, Stage } from './stage.ts'
+import { createTargets, inSources, type Offer, Stage } from './stage.ts'
 
 const changeMethods = [
   'setData',
@@ -58,6 +59,7 @@ describe('every view and action of the dashboard', () => {
   })
   afterEach(async () => {
     mock.restoreAll()
+    await stage.page.evaluate('window.isLosing = false')
     await stage.switchTo('up')
     await stage.page.until("document.querySelector('main:not(.stale, .alone)')")
   })
@@ -87,14 +89,16 @@ describe('every view and action of the dashboard', () => {
   }
 
   it('is found by the crawler', async () => {
-    const verbs = ['Cancel', 'Cancel all', 'Drain', 'Edit', 'Free', 'Pause', 'Remove', 'Resume', 'Retry', 'Retry all']
-    verbs.push('Retry failed', 'Retry these', 'Revert', 'Roll back', 'Run now', 'Send', 'Make leader', download)
+    const verbs = inSources(/\bverb: ([^\n]*)/g).flatMap(
+      (code) => code.split(', of:')[0]?.match(/(?<=')[A-Z][\w ]+(?=')/g) ?? [],
+    )
+    assert.ok(verbs.length > 20)
     for (const view of process.env['PICTURES'] === undefined ? [] : views) {
       await stage.open(view)
       await stage.picture(`view${view}`)
     }
     assert.deepEqual(stage.page.problems, [])
-    assert.deepEqual([...new Set(offers.map(({ verb }) => verb))].sort(), verbs.sort())
+    assert.deepEqual(new Set([...offers.map(({ verb }) => verb), 'End session']), new Set(verbs))
     assert.ok(offers.some(({ label }) => label === 'Edit /'))
   })
 
@@ -134,9 +138,100 @@ describe('every view and action of the dashboard', () => {
     await crawl()
   })
 
+  it('acts once, however often Enter is pressed', async () => {
+    const { page } = stage
+    let calls = 0
+    const success = { changed: 1, message: 'done', freed: [], silent: [] }
+    const count = async (): Promise<object> => {
+      calls += 1
+      return success
+    }
+    for (const method of changeMethods) mock.method(Operator.prototype, method, count)
+    await page.evaluate(`window.changes = 0; window.fetch = ((fetch) => (url, init) => {
+      if (init?.method === 'POST') changes += 1
+      return window.isLosing && init?.method === 'POST' ? Promise.reject(new Error('lost')) : fetch(url, init)
+    })(window.fetch)`)
+    const enter = async (): Promise<void> => {
+      if (
+        await page.evaluate(
+          "document.querySelector('dialog input')?.focus() ?? Boolean(document.querySelector('dialog'))",
+        )
+      )
+        await page.press('Enter')
+    }
+    const changing = offers.filter(({ verb }) => verb !== download)
+    for (const [index, { view, label, verb }] of changing.entries()) {
+      await stage.openDialog(view, label)
+      // A request without an answer may have acted too. A transfer would wait for a leader that never comes.
+      const isLosing = index % 5 === 4 || verb === 'Make leader'
+      await page.evaluate(`changes = 0; isLosing = ${isLosing}`)
+      calls = 0
+      await enter()
+      await page.until("changes > 0 && !document.querySelector('dialog')?.innerText.includes('Working…')")
+      const answer = await page.text('dialog [role=status]')
+      await enter()
+      assert.deepEqual([await page.evaluate('changes'), calls], [1, isLosing ? 0 : 1], label)
+      assert.equal(await page.text('dialog [role=status]'), answer, label)
+    }
+  })
+
+  it('finds each text of a table, apart from counts and times, and nothing else', async () => {
+    const { page } = stage
+    type Row = { readonly table: string; readonly isSearched: boolean; readonly cells: readonly string[] }
+    const rows = (): Promise<Row[]> =>
+      page.evaluate(`[...document.querySelectorAll('tbody tr:not(.note)')].map((row) => ({
+        table: location.hash.slice(1).replace(/[/?].*/s, (rest) => (rest.startsWith('/') ? '/' : '')) + (row.closest('section')?.dataset.title ?? ''),
+        isSearched: row.closest('table').hasAttribute('data-searched'),
+        cells: [...row.querySelectorAll('td:not(.do, .number)')].map((cell) => cell.innerText),
+      }))`)
+    const unsearched =
+      /\n|(?:,? (?:since|until) )?(?:\d\d:\d\d:\d\d|(?:in )?\b\d+ (?:ms|s|min|h|d)\b(?: ago)?|\bnow\b)|\(show [a-z ]+\)|and \d+ more/
+    const [tried, ofMember, missed] = [new Set<string>(), new Set<string>(), [] as string[]]
+    for (const view of views) {
+      await stage.open(view)
+      const all = await rows()
+      const search = (text: string): Promise<void> => stage.open(withParams(view, { search: text }))
+      for (const { table, isSearched, cells } of all.filter((row, at) => all[at + 3]?.table !== row.table)) {
+        if (isSearched) ofMember.add(table)
+        for (const [column, cell] of cells.entries())
+          for (const text of cell.split(unsearched).map((part) => part.trim())) {
+            // Texts that differ only in their digits are alike.
+            const kind = `${table} ${column} ${text.replace(/[\da-f]{12,}|\d+/g, '0')}`
+            if (!/[a-z]{2}|\d\.\d|^0x/i.test(text) || tried.size === tried.add(kind).size) continue
+            await search(text.toUpperCase())
+            const isThere = (row: Row): boolean => row.table === table && row.cells.some((own) => own.includes(text))
+            if (!(await rows()).some(isThere)) missed.push(`${view} ${table}: ${text}`)
+          }
+      }
+      if (all.length === 0 || tried.size === tried.add(all.map(({ table }) => table).join()).size) continue
+      await search('no such text')
+      assert.deepEqual(await rows(), [], view)
+    }
+    assert.deepEqual(missed, [])
+    // Any other table searches its own cells, so it cannot miss a column.
+    assert.equal(ofMember.size, inSources(/(isSearched: true)/g).length, [...ofMember].join())
+  })
+
+  it('finds a row by the texts of its page, but not by a value that the visitor may not see', async () => {
+    const searches = [
+      '#services?search=sesame',
+      '#services//services/search?search=sesame',
+      '#jobs/hooks?search=approve',
+    ]
+    for (const mode of ['up', 'hidden'] as const) {
+      await stage.switchTo(mode)
+      for (const view of searches) {
+        await stage.open(view)
+        const found = await stage.page.evaluate("document.querySelectorAll('tbody tr').length")
+        assert.equal(found, mode === 'up' ? 1 : 0, `${mode} ${view}`)
+      }
+    }
+  })
+
   it('shows each problem of the overview on its own page too', async () => {
     await stage.open('')
     assert.match(await stage.page.text('main'), /checkout takes no requests: all instances are draining/)
+    await stage.click('details.more summary')
     assert.match(await stage.page.text('main'), /hooks 1 group is paused/)
     const links = await stage.page.evaluate<string[]>("[...document.querySelectorAll('.trouble a')].map((a) => a.hash)")
     assert.ok(links.length >= 4, links.join())
@@ -149,7 +244,7 @@ describe('every view and action of the dashboard', () => {
   it('marks its data as old during an outage, removes it after a denial, and recovers', async () => {
     const { page } = stage
     const rows = "document.querySelectorAll('tr, .facts, .value').length"
-    const denials = ['denied', 'redirected', 'login'] as const
+    const denials = ['denied', 'throwing', 'redirected', 'login'] as const
     for (const [index, view] of views.entries()) {
       await stage.open(view)
       const before = await page.evaluate<number>(rows)
@@ -164,7 +259,9 @@ describe('every view and action of the dashboard', () => {
       )
       if (view === '' || view === '#jobs/hooks') await stage.picture(`outage${view}`)
       await stage.switchTo(denials[index % denials.length] as 'denied')
-      await page.until('/^(?:Access denied|You are no longer signed in)[^\\n]*$/.test(document.body.innerText)')
+      await page.until(
+        '/^(?:Access denied|The authorize callback failed|You are no longer signed in)[^\\n]*$/.test(document.body.innerText)',
+      )
       await stage.switchTo('up')
       await page.until("document.querySelector('main:not(.stale, .alone)')")
     }
@@ -178,7 +275,11 @@ describe('every view and action of the dashboard', () => {
     interceptChanges()
     for (const { view, label } of new Map(hidden.map((offer) => [offer.verb, offer])).values()) {
       await stage.openDialog(view, label)
-      assert.equal(await stage.page.evaluate("document.querySelectorAll('dialog input').length"), 1, label)
+      assert.equal(
+        await stage.page.evaluate("document.querySelectorAll('dialog input:not([required])').length"),
+        1,
+        label,
+      )
       assert.match(await stage.confirm(), /Intercepted/, label)
     }
   })
@@ -323,7 +424,7 @@ describe('every view and action of the dashboard', () => {
       const link = await stage.page.evaluate<string>("document.querySelector('td:has(~ [data-label=Why]) a').hash")
       await stage.openDialog(link, 'Cancel failed job')
       assert.equal(await stage.confirm(), '1 job cancelled.')
-      await stage.page.until(`${shows('main', 'There is no job')} && !document.querySelector('.facts')`)
+      await stage.page.until(`${shows('main', 'This job is gone.')} && !document.querySelector('.facts, main .bad')`)
       assert.equal((await stage.coord.jobs('hooks').job('-Nx3k').status())?.state, 'waiting')
     })
 
@@ -375,8 +476,8 @@ describe('every view and action of the dashboard', () => {
     it('says what holds a job back, and pauses, resumes, retries and cancels a group', async () => {
       const hooks = stage.coord.jobs('hooks')
       await stage.open('#jobs/hooks')
-      assert.match(await stage.page.text('main'), /waits for job third, which has the same orderKey Show that job/)
-      assert.match(await stage.page.text('main'), /its group globex is paused Show the group/)
+      assert.match(await stage.page.text('main'), /waits for job third, which has the same orderKey \(show that job\)/)
+      assert.match(await stage.page.text('main'), /its group globex is paused \(show the group\)/)
       const act = async (label: string): Promise<string> => {
         await stage.openDialog('#jobs/hooks?group=acme', label)
         await stage.picture(label)
@@ -447,6 +548,10 @@ describe('every view and action of the dashboard', () => {
       assert.match(await stage.page.text('dialog code'), /--session --holder/)
       await stage.picture('force')
       await stage.click('dialog [type=checkbox]')
+      assert.match(
+        await stage.page.text('dialog'),
+        /End the session of shop-1 pid \d+\?.*other locks of the session end with it: \/locks/s,
+      )
       assert.match(await stage.confirm(), /has ended/)
     })
   })

@@ -1,6 +1,7 @@
 /** An ensemble with every kind of work, its leader's dashboard, and a crawler that finds the dashboard's views and actions. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { closeServer } from '../../../adapters/http-shared/port-servers.ts'
 import { type OperatorPage, operatorPage } from '../../../adapters/operator/index.ts'
@@ -72,8 +73,14 @@ export async function createTargets(coord: Coord<unknown>): Promise<() => Promis
 async function createOthers(coord: Coord<unknown>): Promise<void> {
   await Promise.all(range(120).map((number) => coord.queue('/parcels').put(number)))
   await Promise.all(range(120).map((number) => coord.lock(`/locks/${number}`)))
+  for (let lease = 0; lease < 5; lease++) await coord.semaphore('/slots', 5).acquire()
+  for (let waiter = 0; waiter < 5; waiter++)
+    coord
+      .semaphore('/slots', 5)
+      .acquire()
+      .catch(() => {})
   await coord.services.register('checkout', { address: '127.0.0.1', port: 8080 })
-  await coord.services.register('search', { address: '127.0.0.1', port: 8081 })
+  await coord.services.register('search', { address: '127.0.0.1', port: 8081, meta: { key: 'sesame' } })
   for (const name of ['report', 'backup']) {
     coord.schedule(name, { everyMs: 24 * hour }, () => {})
     await until('the schedule exists', () => coord.exists(`/schedule/${name}/record`))
@@ -81,7 +88,15 @@ async function createOthers(coord: Coord<unknown>): Promise<void> {
 }
 
 /** How the server answers: as the dashboard, with or without values, as a proxy without it, or as a login. */
-export type Mode = 'up' | 'hidden' | 'down' | 'denied' | 'redirected' | 'login'
+export type Mode = 'up' | 'hidden' | 'down' | 'denied' | 'throwing' | 'redirected' | 'login'
+
+/** Returns the first group of each match in the page's source files. */
+export const inSources = (pattern: RegExp): readonly string[] =>
+  readdirSync(sources).flatMap((file) =>
+    [...readFileSync(new URL(file, sources), 'utf8').matchAll(pattern)].map(([, found]) => found as string),
+  )
+
+const sources = new URL('../../../adapters/operator/browser/', import.meta.url)
 
 export interface Offer {
   readonly view: string
@@ -112,7 +127,10 @@ export class Stage implements AsyncDisposable {
   }
 
   #dashboard(values: boolean): OperatorPage {
-    const authorize = () => (this.mode === 'denied' ? undefined : 'change')
+    const authorize = () => {
+      if (this.mode === 'throwing') throw new Error('the token has expired')
+      return this.mode === 'denied' ? undefined : 'change'
+    }
     const dashboard = this.#dashboards.get(values) ?? operatorPage(this.coord, { authorize, values })
     this.#dashboards.set(values, dashboard)
     return dashboard
@@ -205,6 +223,8 @@ export class Stage implements AsyncDisposable {
     await this.open(view)
     await this.click(`main button[aria-label^=${JSON.stringify(label)}]`)
     await this.page.until("document.querySelector('dialog[open]')")
+    if (await this.page.evaluate("Boolean(document.querySelector('dialog [required]'))"))
+      await this.fill('dialog [required]', 'initech')
   }
 
   /** Confirms the dialog. Resolves with its answer, which is empty if the dialog has closed. */
