@@ -204,6 +204,8 @@ steps_of() {
       simulated npm run bench -- calls
       real_time npm run bench -- --smoke
       real_time npm run bench -- breadth --smoke
+      # Debian's Redis has no WAITAOF.
+      real_time npm run bench -- replicated --smoke --sides release,etcd
       real_time npm run bench -- growth --short
       real_time node benchmarks/width/run.mjs reconnect
       ;;
