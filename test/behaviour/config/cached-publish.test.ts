@@ -113,7 +113,7 @@ describe('a publish from a cache', () => {
       const numbers = await fleet.until(
         Promise.all([first, cache.publish({ a: '4' }), first.then(() => cache.publish({ a: '5' }))]),
       )
-      assert.deepEqual([numbers, await stage.stored('a')], [numbers.toSorted(), '5'])
+      assert.deepEqual([numbers, await stage.stored('a')], [numbers.toSorted((a, b) => a - b), '5'])
     })
 
   it('does not record bytes that the application has overwritten', async () => {

@@ -36,7 +36,7 @@ for (const release of [lastRelease, 'current'])
         for (const pairs of shown)
           assert.ok(
             pairs.every(([a = 0, b], at) => a === b && a > (pairs[at - 1]?.[0] ?? 0)),
-            `${pairs}`,
+            JSON.stringify(pairs),
           )
         for (const [index, cache] of caches.entries()) {
           await cache.rollback(7 + index * 8)
