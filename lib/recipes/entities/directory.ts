@@ -3,7 +3,7 @@ import type { RecipeContext, RecipeSession } from '../../api/recipe-context.ts'
 import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
 import { CoordError, withoutCredentials } from '../../base/errors.ts'
 import type { Timer } from '../../ports/clock.ts'
-import { abortNow, liftListenerLimit } from '../../system/aborts.ts'
+import { abortNow, markLongLived } from '../../system/aborts.ts'
 import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
 import { isConflict, isTransient } from '../common/failures.ts'
 import { Mirror, type MirrorChange } from '../common/mirror.ts'
@@ -134,7 +134,7 @@ export class Directory {
     if (assignee === undefined || (entry === undefined && assignee.state !== 'serving')) return
     if (entry === undefined) {
       const gone = new AbortController()
-      liftListenerLimit(gone.signal)
+      markLongLived(gone.signal)
       const owner = Object.freeze({ address: assignee.address, signal: gone.signal })
       this.#entries.set(partition, { token: assignee.token, gone, owner, isServing: true })
       this.waitersOf(partition).resolveAll()

@@ -151,7 +151,7 @@ export class Entities<E> implements AsyncDisposable {
     this.#admission = new Admission(context.clock)
     const onBlocked = (): void => rejectWaitersOfAllKinds(context.clock, root)
     const failures = new LoadFailures(context, root, address)
-    this.#residents = new Residents(context, root, { load, unload, idleMs, failures, onBlocked })
+    this.#residents = new Residents(context, root, { load, unload, idleMs, failures, onBlocked }, this.#admission)
     this.#directory = new Directory(context, this.#paths)
     this.#unannounced = new DeduplicatedWarning(
       'COORD_WARN_RETRYING',
@@ -206,7 +206,7 @@ export class Entities<E> implements AsyncDisposable {
    * settle soon: after 30 s, the key moves without its `unload`.
    *
    * `signal` and `timeoutMs` limit only the wait for `load`, or for an `unload` in progress. If most callers give up
-   * on their loads, a call that needs another load may reject at once with `COORD_THROTTLED`.
+   * on their loads, later calls can pass one that has a similar limit.
    *
    * @throws {@link CoordError} `COORD_NOT_OWNER` if this process does not own the key, also after `close`. `action` has
    * then not run. If `action` or `load` throws that code itself, it becomes the cause of a `COORD_LOCK_LOST`.
@@ -220,11 +220,15 @@ export class Entities<E> implements AsyncDisposable {
     const partition = attempt !== undefined && attempt.key === key ? attempt.partition : partitionOfKey(key)
     requireFunction('action', action)
     const deadline = options === undefined ? undefined : this.#deadlineOf('use', options)
+    let isPatient = false
     for (;;) {
       const share = this.#residents.shareOf(partition)
       if (share === undefined) throw new CoordError('COORD_NOT_OWNER', undefined, { path: this.#paths.root })
       const resident = share.residents.get(key)
-      if (resident === undefined) await this.#load(share, key, options, deadline)
+      if (resident === undefined && !isPatient && this.#isPassedOver(options)) {
+        await this.#provePatience(options, deadline)
+        isPatient = true
+      } else if (resident === undefined) await this.#load(share, key, options, deadline)
       else if (resident.state === 'loaded') {
         resident.calls += 1
         if (attempt !== undefined) attempt.hasRun = true
@@ -366,10 +370,29 @@ export class Entities<E> implements AsyncDisposable {
     return options.timeoutMs === undefined ? undefined : this.#context.clock.now() + options.timeoutMs
   }
 
+  /** Whether a surge keeps the call from starting a load. */
+  #isPassedOver({ signal, timeoutMs = Number.POSITIVE_INFINITY }: WaitOptions = {}): boolean {
+    const admission = this.#admission
+    const mayBeImpatient = timeoutMs < admission.patientMs || (signal !== undefined && admission.isNew(signal))
+    return mayBeImpatient && admission.passesOver()
+  }
+
+  async #provePatience(options: WaitOptions | undefined, deadline: number | undefined): Promise<void> {
+    const waiters = new PromiseQueue()
+    const timer = this.#context.clock.setTimer(this.#admission.patientMs, () => waiters.resolveAll())
+    try {
+      await this.#wait(waiters, 'use', options, deadline, () => 'more loads are requested than finish in time')
+    } finally {
+      timer.cancel()
+    }
+  }
+
   #load(share: Share<E>, key: string, options: WaitOptions | undefined, deadline: number | undefined): Promise<void> {
-    const mayGiveUp = deadline !== undefined || options?.signal !== undefined
-    const leave = mayGiveUp ? this.#admission.enter(options?.signal) : undefined
-    const loaded = this.#waitFor(this.#residents.add(share, key, mayGiveUp), options, deadline)
+    const signal = options?.signal
+    const isCounted = deadline !== undefined || (signal !== undefined && this.#admission.isNew(signal))
+    const leave = isCounted ? this.#admission.enter(signal) : undefined
+    const resident = this.#residents.add(share, key, deadline !== undefined || signal !== undefined)
+    const loaded = this.#waitFor(resident, options, deadline)
     // This adds no step to the caller's wait, so that later calls for the key cannot overtake it.
     if (leave !== undefined)
       loaded.then(

@@ -2,6 +2,7 @@
  * Delays the loads that callers with a timeout or a signal have caused, while earlier loads are slow. A load that has begun
  * cannot be withdrawn, so a surge would otherwise leave the application's database busy for callers that have long gone.
  */
+import type { Admission } from '../../api/waiting/admission.ts'
 import { CompletionWindow } from '../../base/completion-window.ts'
 import { IdQueue } from '../../base/id-queue.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
@@ -14,16 +15,19 @@ const targetMsMax = 4000
 
 export class LoadQueue {
   readonly #clock: Clock
+  readonly #admission: Admission
   readonly #window = new CompletionWindow(runningMin, targetMsMax)
   /** Each function starts its load, or returns undefined if nobody needs it any more. */
   readonly #waiting = new IdQueue<() => Promise<void> | undefined>()
-  #running = 0
+  /** The running loads, except for those that have outlasted a stall. They may never end. */
+  #running = { count: 0 }
   /** The number of loads that may run despite the window, until none waits. */
   #stalledMax = 0
   #timer: Timer | undefined
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, admission: Admission) {
     this.#clock = clock
+    this.#admission = admission
   }
 
   /** The promise of `start` must not reject. */
@@ -33,8 +37,12 @@ export class LoadQueue {
   }
 
   #startSome(): void {
-    const runningMax = Math.max(this.#stalledMax, this.#window.sizeAt(this.#clock.now()))
-    while (this.#running < runningMax && !this.#waiting.isEmpty) {
+    // In a surge, a load whose callers have given up still occupies the database.
+    const runningMax = Math.min(
+      Math.max(this.#stalledMax, this.#window.sizeAt(this.#clock.now())),
+      this.#admission.limit,
+    )
+    while (this.#running.count < runningMax && !this.#waiting.isEmpty) {
       const loaded = this.#waiting.shift()?.()
       // The promise never rejects.
       if (loaded !== undefined) void this.#await(loaded)
@@ -46,18 +54,19 @@ export class LoadQueue {
   }
 
   async #await(loaded: Promise<void>): Promise<void> {
-    this.#running += 1
-    const [running, startedAt] = [this.#running, this.#clock.now()]
+    const running = this.#running
+    const [count, startedAt] = [++running.count, this.#clock.now()]
     await loaded
-    this.#running -= 1
-    this.#window.noteCompleted(running, startedAt, this.#clock.now())
+    running.count -= 1
+    this.#window.noteCompleted(count, startedAt, this.#clock.now())
     this.#cancelTimer()
     this.#startSome()
   }
 
   #onStall(): void {
     this.#timer = undefined
-    this.#stalledMax = this.#running * stallGrowth
+    this.#stalledMax = this.#running.count * stallGrowth
+    this.#running = { count: 0 }
     this.#startSome()
   }
 

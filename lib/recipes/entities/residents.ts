@@ -8,10 +8,11 @@
 import { textOfError } from '../../api/errors/error-text.ts'
 import { inSlices, yieldIfNeeded } from '../../api/events/slices.ts'
 import type { RecipeContext } from '../../api/recipe-context.ts'
+import type { Admission } from '../../api/waiting/admission.ts'
 import { PromiseQueue } from '../../api/waiting/promise-queue.ts'
 import { DeadlineQueue } from '../../base/deadline-queue.ts'
 import type { Timer } from '../../ports/clock.ts'
-import { liftListenerLimit, whenAborted } from '../../system/aborts.ts'
+import { markLongLived, whenAborted } from '../../system/aborts.ts'
 import { inContext } from '../../system/ambient.ts'
 import { DeduplicatedWarning } from '../common/deduplicated-warning.ts'
 import { backOff } from '../common/waiting.ts'
@@ -69,7 +70,7 @@ export class Resident<E> {
     if (action.length < 2) return this.share.run.signal
     if (this.#leaving === undefined) {
       this.#leaving = new AbortController()
-      liftListenerLimit(this.#leaving.signal)
+      markLongLived(this.#leaving.signal)
     }
     return this.#leaving.signal
   }
@@ -97,11 +98,11 @@ export class Residents<E> {
   readonly #dropped: DeduplicatedWarning
   readonly #loads: LoadQueue
 
-  constructor(context: RecipeContext, root: string, lifecycle: Lifecycle<E>) {
+  constructor(context: RecipeContext, root: string, lifecycle: Lifecycle<E>, admission: Admission) {
     this.#context = context
     this.#root = root
     this.#lifecycle = lifecycle
-    this.#loads = new LoadQueue(context.clock)
+    this.#loads = new LoadQueue(context.clock, admission)
     this.#dropped = new DeduplicatedWarning(
       'COORD_WARN_UNHANDLED_FAILURE',
       `an entity of ${root} has left this process although unload failed, so its last changes may be lost`,

@@ -1,4 +1,4 @@
-/** A write whose caller has given up is not sent, and a surge is rejected early. The disks store 1 MB per second. */
+/** A write whose caller has given up is not sent, and a surge passes over only callers that may be impatient. The disks store 1 MB per second. */
 import assert from 'node:assert/strict'
 import type { Client } from '../../../lib/coord/client.ts'
 import { SurgeStage } from '../../simulation/surges/surge.ts'
@@ -31,7 +31,7 @@ async function start(processes: number, requestTimeoutMs?: number) {
 for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients': 9 }))
   describe(`the writes of ${mode} @slow`, () => {
     for (const [name, write] of Object.entries(writes))
-      it(`leave no backlog once the callers of ${name} have given up, and the next surge is throttled`, async () => {
+      it(`leave no backlog once the callers of ${name} have given up`, async () => {
         await using stage = await start(processes)
         const { fleet, client, clients, timeOf } = stage
         await fleet.until(write(client, {}))
@@ -39,14 +39,44 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
         for (let count = 0; count < 300; count += 1)
           write(clients[count % processes] as typeof client, { signal: stage.signalAfter(100) }).catch(ignore)
         await fleet.advance(101)
-        const signal = stage.signalAfter(60_000)
-        const first = write(client, { signal })
-        const second = assert.rejects(write(client, { signal }), { code: 'COORD_THROTTLED', notApplied: true })
-        // A write without a signal is never rejected.
-        assert.ok((await timeOf(Promise.all([first, second, write(client, {})]))) < 2500)
-        await fleet.advance(3000)
-        await fleet.until(Promise.all([1, 2, 3, 4, 5].map(() => write(client, { signal }))))
+        // Callers that give up together, as in a shutdown, are no surge.
+        const next = [1, 2, 3].map(() => write(client, { signal: stage.signalAfter(60_000) }))
+        assert.ok((await timeOf(Promise.all(next))) < 2500)
       })
+
+    for (const [name, write] of Object.entries(writes))
+      it(`reach the log in a surge of ${name} if their signal is long-lived, and are otherwise passed over`, async () => {
+        await using stage = await start(processes)
+        const { fleet, client } = stage
+        const [lock, shutdown] = [await fleet.until(client.lock('/lock')), new AbortController()]
+        await fleet.until(write(client, { signal: shutdown.signal }))
+        const errors = new Set<string>()
+        const call = () => write(client, { signal: stage.signalAfter(100) }).catch(({ name }) => errors.add(name))
+        await stage.offer({ perSecond: 250, ms: 300, call })
+        const patient = [undefined, shutdown.signal, lock.signal].map((signal) =>
+          write(client, signal ? { signal } : {}),
+        )
+        for (let count = 0; count < 10; count += 1) void call()
+        const signal = stage.signalAfter(60_000)
+        const throttled = assert.rejects(write(client, { signal }), { code: 'COORD_THROTTLED', notApplied: true })
+        await fleet.until(Promise.all([...patient, throttled]))
+        await fleet.until(Promise.all([call(), write(client, { signal })]))
+        assert.deepEqual([...errors], ['AbortError'])
+      })
+
+    it('are not passed over after callers have debounced their writes', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      for (const { disk } of fleet.machines) disk.syncMs = () => 100
+      const write = (ms: number) => client.setData('/a', undefined, { signal: stage.signalAfter(ms) })
+      const debounce = async (callers: number): Promise<void> => {
+        for (let count = 0; count < 10; count += 1)
+          await fleet.until(Promise.allSettled(Array.from({ length: callers }, () => write(60))))
+        await fleet.until(Promise.all([write(5000), write(5000), write(5000)]))
+      }
+      await debounce(1)
+      await debounce(3)
+    })
 
     it('all succeed without a signal, although the disks need many request timeouts for them', async () => {
       await using stage = await start(processes, 1000)
@@ -70,7 +100,8 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       assert.ok(await isServed())
       for (const machine of fleet.machines) fleet.separate(machine)
       await fleet.advance(3000)
-      await fleet.until(burst(() => stage.signalAfter(100)))
+      const call = () => client.setData('/a', data, { signal: stage.signalAfter(100) }).catch(ignore)
+      await stage.offer({ perSecond: 100, ms: 300, call })
       const served = isServed()
       fleet.world.network.heal()
       assert.ok(await served)

@@ -12,21 +12,53 @@ async function start(load: (key: string, sleep: (ms: number) => Promise<void>) =
 const keys = Array.from({ length: 200 }, (_, index) => `${index}`)
 
 describe('a surge of loads', () => {
-  it('starts no load whose callers have given up, and throttles the next calls', async () => {
+  /** A database that needs 20 ms per load, one after another. */
+  async function startSlow() {
     let [loads, queue] = [0, Promise.resolve()]
-    await using stage = await start((_, sleep) => {
+    const stage = await start((key, sleep) => {
+      if (key.startsWith('hangs')) return new Promise(() => {})
       loads += 1
       queue = queue.then(() => sleep(20))
       return queue
     })
+    let count = 0
+    /** Makes a call with a limit of 100 ms every 5 ms, and resolves with the number of those that are served. */
+    async function surge(ms: number): Promise<number> {
+      const calls: Promise<unknown>[] = []
+      for (let left = ms; left > 0; left -= 5) {
+        const used = stage.rooms.use(`surge-${++count}`, () => true, { timeoutMs: 100 })
+        calls.push(used.catch(({ code }) => assert.equal(code, 'COORD_TIMEOUT')))
+        await stage.ensemble.sleep(5)
+      }
+      return (await Promise.all(calls)).filter(Boolean).length
+    }
+    return { ...stage, surge, loads: () => loads }
+  }
+
+  it('starts no load whose callers have given up', async () => {
+    await using stage = await startSlow()
     const { ensemble, rooms } = stage
     await ensemble.until(Promise.allSettled(keys.map((key) => rooms.use(key, () => {}, { timeoutMs: 100 }))))
-    const next = rooms.use('next', () => 'served', { timeoutMs: 1000 })
-    await assert.rejects(rooms.use('last', assert.fail, { timeoutMs: 1000 }), { code: 'COORD_THROTTLED' })
-    assert.equal(await rooms.use('0', () => 'loaded', { timeoutMs: 1000 }), 'loaded')
-    assert.equal(await ensemble.until(next), 'served')
-    assert.ok(loads < 30, `${loads} loads`)
-    assert.equal(await ensemble.until(rooms.use('199', () => 'served')), 'served')
+    assert.equal(await ensemble.until(rooms.use('199', () => 'served', { timeoutMs: 1000 })), 'served')
+    assert.ok(stage.loads() < 30, `${stage.loads()} loads`)
+  })
+
+  it('rejects no caller before its limit, and serves the patient ones', async () => {
+    await using stage = await startSlow()
+    const { ensemble, rooms } = stage
+    const surged = stage.surge(1000)
+    await ensemble.until(ensemble.sleep(500))
+    const limits = [{}, { timeoutMs: 1000 }, { signal: new AbortController().signal }]
+    await ensemble.until(Promise.all(limits.map((options, index) => rooms.use(`${index}`, () => {}, options))))
+    assert.ok((await ensemble.until(surged)) > 25)
+  })
+
+  it('keeps serving after a load has hung', async () => {
+    await using stage = await startSlow()
+    const { ensemble, rooms } = stage
+    rooms.use('hangs', () => {}, { signal: new AbortController().signal }).catch(() => {})
+    await ensemble.until(stage.surge(2000))
+    assert.ok((await ensemble.until(stage.surge(1000))) > 40)
   })
 
   it('takes only a few rounds if the database serves them together', async () => {
