@@ -174,8 +174,9 @@ export class AdmittedCalls {
   #pass(next: WaitingCall, answered: number): void {
     const { call, weight } = next
     const rejection = this.#rejectionOf(next)
-    if (call.kind === 'cancel') this.#lighten(call.id)
-    else if (weight > lightWeight) {
+    // A write with a cxid stays with its session until it is answered.
+    if (call.kind === 'cancel' && !this.#openWrites.get(call.id)) this.#lighten(call.id)
+    else if (call.kind !== 'cancel' && weight > lightWeight) {
       this.#heavy.set(call.id, weight)
       this.#heavyBytes += weight
     }

@@ -32,4 +32,15 @@ describe('the writes of a remote client', () => {
       assert.equal(allWrites.count, 0, `round ${round}`)
     }
   })
+
+  it('keep their weight when they are cancelled, because the member holds them until it answers', () => {
+    const served = { limits: defaultServedLimits, allWrites: new SharedLimit(1000, () => 1) }
+    const calls = new AdmittedCalls({ call() {} } as never, fullGrant, {} as never, served, () => {})
+    const operation = { type: 'setData', path: '/a', data: new Uint8Array(500_000), version: -1 }
+    calls.add([{ ...writeOf(1), operation } as SessionCall, { kind: 'cancel', id: 1 }])
+    while (calls.take(() => true, 0)) {}
+    assert.ok(calls.weight >= 500_000, `${calls.weight}`)
+    calls.onAnswered(1)
+    assert.equal(calls.weight, 0)
+  })
 })
