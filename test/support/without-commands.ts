@@ -19,7 +19,9 @@ export const withoutCommands = (): Disposable =>
     'observe',
     (observe) =>
       function (this: unknown) {
-        return observe.call(this, 0)
+        // A session that has connected earlier remembers its higher level.
+        observe.call(this, 0)
+        return 0
       },
   )
 

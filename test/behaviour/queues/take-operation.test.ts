@@ -34,8 +34,9 @@ const kinds = {
   },
 }
 
-async function start(join: object = {}) {
-  const fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 1 }, join: { ...json, ...join } })
+async function start(join: object = {}, disk: object = {}) {
+  const delayMs = { min: 1, max: 1 }
+  const fleet = await VirtualFleet.start({ members: 1, delayMs, join: { ...json, ...join }, ...disk })
   const coord = fleet.machine.coord as Coord<unknown>
   const connect = () => fleet.connect<unknown>({ ...json, requestTimeoutMs: 500, sessionTimeoutMs: 30_000 })
   const remotes = [connect(), connect(), connect()] as const
@@ -73,6 +74,21 @@ for (const [kind, { put, take }] of Object.entries(kinds))
       assert.equal(taken, 60)
     })
 
+    it('serves a call whose timeout is shorter than a commit, if a producer was first', async () => {
+      await using world = await start({}, { durable: true, syncMs: 30 })
+      const { fleet, coord, a } = world
+      const values: unknown[] = []
+      for (const value of range(3)) {
+        put(coord, value).catch(() => {})
+        await fleet.advance(200)
+        // A queue's item reaches the call that follows the one that has claimed it.
+        for (let tries = kind === 'queue' ? 5 : 1; tries > 0 && values.length === value; tries -= 1)
+          await fleet.until(take(a, { timeoutMs: 25 }).then((taken) => values.push(taken), ignoring('COORD_TIMEOUT')))
+        await fleet.advance(200)
+      }
+      assert.deepEqual(values, range(3))
+    })
+
     test('serves consumers with and without the operation in turn', async ({ fleet, coord, a, b, c }) => {
       const takes: Promise<unknown>[] = []
       for (const [index, client] of [a, b, a, c, b, a].entries()) {
@@ -96,7 +112,8 @@ for (const [kind, { put, take }] of Object.entries(kinds))
 
     test('leaves no waiter if its answer is lost', async ({ fleet, remotes, a, line }) => {
       const failed = assert.rejects(take(a, { timeoutMs: 1000 }), { code: 'COORD_TIMEOUT' })
-      await fleet.advance(1.5)
+      // A channel's consumer looks for a value before it joins.
+      await fleet.advance(kind === 'channel' ? 3.5 : 1.5)
       fleet.isolate(remotes[0])
       await fleet.until(failed)
       assert.equal((await line()).length, 1)
