@@ -27,6 +27,8 @@ const pressures = { surge: 3, highest: 16, relief: 0.25 } as const
 /** How long a give-up is remembered. It is also the longest time for which a session stays out of a crowded queue. */
 const surgeMs = 2000
 const togetherMs = 5
+/** Nothing else tells the callers outside that the queue has drained, or that the surge is over. */
+const pollMsMax = 250
 /** A queue is crowded if it has this many waiters, and they could give up more often than once per `giveUpGapMs`. */
 const crowdMin = 4
 const giveUpGapMs = 100
@@ -82,7 +84,7 @@ class Admission {
   /** Notes a new call. Returns a caller if it must wait for its admission. */
   arrive(context: RecipeContext, queue: AdmittingQueue, signal: AbortSignal | undefined): Caller | undefined {
     const [number, since] = [++this.#callCount, context.clock.now()]
-    if (this.#isSurge(since) || this.#outside.size > 0) {
+    if (this.isSurge(since) || this.#outside.size > 0) {
       const { timeoutMs = Number.POSITIVE_INFINITY, signal: own } = limitsOf(signal)
       const { ms } = this.#patience
       const mayAbort = own !== undefined && since < this.#abortedAt + surgeMs
@@ -155,7 +157,7 @@ class Admission {
     if (isServed) this.#advance()
   }
 
-  #isSurge(now: number): boolean {
+  isSurge(now: number): boolean {
     return this.#pressure >= pressures.surge && now < this.#gaveUpAt + surgeMs
   }
 
@@ -166,14 +168,14 @@ class Admission {
     const { clock } = oldest.context
     const now = clock.now()
     for (const caller of this.#outside) {
-      if (now < caller.patientAt && this.#isSurge(now)) break
+      if (now < caller.patientAt && this.isSurge(now)) break
       this.#admit(caller)
     }
     // A crowded queue may still be fast enough, which only a waiter can find out.
     const window = Math.max(Math.floor(this.#window), now >= this.#wastedAt + surgeMs ? 1 : 0)
     this.#admitNext(window - this.#admittedCount, () => this.#nextFresh(now))
     if (this.#outside.size === 0) return
-    const pollMs = Math.max(5, this.#patience.ms / 8)
+    const pollMs = Math.max(5, Math.min(this.#patience.ms / 8, pollMsMax))
     const next = this.#next(now)
     // It never rejects.
     if (next !== undefined && now >= this.#readAt) void this.#admitIfShort(next, pollMs)
@@ -250,6 +252,9 @@ async function countWaiters(
 
 /** By session and path. An entry is created when a caller first gives up. */
 const admissions = new Shared<object, Admission>(() => true)
+
+export const isInSurge = ({ session, clock }: RecipeContext, path: string): boolean =>
+  admissions.find(session.identity, path)?.isSurge(clock.now()) === true
 
 /**
  * Calls `wait`, which joins the queue and resolves once the caller is served. Outside a surge, that happens before

@@ -1,9 +1,11 @@
 /** Who can be passed in a surge, and who cannot. The overload table checks how many callers are served. */
 import assert from 'node:assert/strict'
 import type { WaitOptions } from '../../../lib/api/waiting/wait-options.ts'
+import { Znodes } from '../../../lib/api/znodes.ts'
 import type { Client, Lock } from '../../../lib/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { codeOf } from '../../support/outcomes.ts'
+import { replaced } from '../../support/system-faults.ts'
 import { testWith } from '../../support/with-fixture.ts'
 
 const recipes: Record<string, (client: Client, options: WaitOptions) => Promise<Lock>> = {
@@ -78,6 +80,45 @@ for (const [name, acquire] of Object.entries(recipes)) {
       await surge(400, limits)
       assert.ok(['x', 'y', 'z'].every((label) => served.includes(label)))
       await Promise.all(calls)
+    })
+
+    test('serves a caller outside the queue soon after it, although a long wait has been aborted', async (world) => {
+      const { ensemble, a, c, served, call, signalAfter, surge } = world
+      const held = await ensemble.until(acquire(c, {}))
+      for (let index = 0; index < 5; index += 1) call('ahead', c, {}).catch(() => {})
+      const long = new AbortController()
+      call('long', a, { signal: long.signal }).catch(() => {})
+      await ensemble.advance(8000)
+      await surge(300, () => ({ signal: signalAfter(100) }))
+      const patient = call('patient', a, { signal: new AbortController().signal })
+      await ensemble.advance(130)
+      long.abort()
+      await ensemble.until(held.release())
+      await ensemble.advance(500)
+      assert.ok(served.includes('patient'))
+      await patient
+    })
+
+    test('names the holder in each timeout, without a lookup for each', async ({ ensemble, a, c, surge }) => {
+      await ensemble.until(acquire(c, {}))
+      await surge(300, short)
+      const errors: Promise<void>[] = []
+      let lookups = 0
+      using _ = replaced(
+        Znodes.prototype,
+        'multiRead',
+        (multiRead) =>
+          function (this: unknown, ...args: Parameters<typeof multiRead>) {
+            lookups += 1
+            return multiRead.apply(this, args)
+          },
+      )
+      for (let index = 0; index < 100; index += 1) {
+        errors.push(assert.rejects(acquire(a, short()), /held by/))
+        await ensemble.advance(4)
+      }
+      await ensemble.until(Promise.all(errors))
+      assert.ok(lookups > 0 && lookups < 20, `${lookups} lookups`)
     })
 
     test('ends the calls outside the queue when their client closes', async (world) => {
