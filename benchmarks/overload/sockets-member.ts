@@ -20,6 +20,12 @@ export interface Order {
   readonly spanMs: number
 }
 
+/**
+ * Holds and limits are this many times as long as on the virtual clock. A call that gives up costs up to 2 ms of CPU time,
+ * so two cores could not otherwise make 50 times as many calls as a row serves.
+ */
+const slowdownOf = (row: string): number => (row === 'semaphore' ? 10 : 5)
+
 const { wallOffsetMs, ports, index, storage }: Start = JSON.parse(process.argv[2] as string)
 // The library captures `Date.now` when it is loaded.
 const trueNow = Date.now
@@ -41,8 +47,10 @@ const client = coord as Client<unknown>
 async function serve({ row, limit, perSecond, spanMs }: Order): Promise<number> {
   const scenario = scenarios[row]
   if (scenario === undefined) throw new Error(`there is no row ${row}`)
-  const { limitMs = 200, saturating = 8 } = scenario
-  const scene: Omit<Scene, 'fleet'> = { clients: [client], other: client, sleep: (ms) => sleep(ms) }
+  const { saturating = 8 } = scenario
+  const slowdown = slowdownOf(row)
+  const limitMs = slowdown * (scenario.limitMs ?? 200)
+  const scene: Omit<Scene, 'fleet'> = { clients: [client], other: client, sleep: (ms) => sleep(slowdown * ms) }
   // Only rows that do not use the simulated fleet can run here.
   const call = await scenario.prepare(scene as Scene)
   const from = performance.now() + 2.5 * limitMs

@@ -14,6 +14,7 @@ import type { Order, Start } from './sockets-member.ts'
 
 /** No two of them differ by a round number. */
 const wallOffsetsMs = [0, 1013, -2537]
+const spanMs = 8000
 const rows = process.argv.length > 2 ? process.argv.slice(2) : ['lock', 'semaphore']
 const folder = mkdtempSync(join(tmpdir(), 'overload-'))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
@@ -37,13 +38,13 @@ await answers()
 console.log(machine)
 let isRight = true
 for (const row of rows) {
-  const capacity = await servedUnder({ row, limit: undefined, perSecond: 0, spanMs: 3000 })
+  const capacity = await servedUnder({ row, limit: undefined, perSecond: 0, spanMs })
   const cells = [`\`${row}\``, capacity.toFixed(0)]
   for (const limit of limitKinds) {
     const shares: number[] = []
     for (const times of [2, 10, 50])
       shares.push(
-        (await servedUnder({ row, limit, perSecond: (times * capacity) / members.length, spanMs: 3000 })) / capacity,
+        (await servedUnder({ row, limit, perSecond: (times * capacity) / members.length, spanMs })) / capacity,
       )
     isRight &&= shares.every((share) => share >= shareMin)
     cells.push(shares.map((share) => Math.floor(100 * share)).join(', '))
