@@ -1,8 +1,27 @@
 import assert from 'node:assert/strict'
 import { CoordError } from '../../../lib/base/errors.ts'
+import type { Client } from '../../../lib/index.ts'
+import { bothPaths, type Paths, usingPaths } from '../../support/without-commands.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { deletedCases, foldersCases, othersNodesCases } from './cases/deleted.ts'
 import { openVirtualStage } from './virtual-stage.ts'
+
+/** Runs `meddle` after the reply which shows that a waiter is first, but before the recipe sees that reply. */
+function onceFirst(client: Client, folder: string, paths: Paths, meddle: (path: string) => Promise<void>): void {
+  const { session } = client.recipeContext()
+  const method = paths === 'with commands' ? 'createWithContainers' : 'getChildren'
+  const original = session[method].bind(session) as (...given: unknown[]) => Promise<unknown>
+  let isDone = false
+  const delayed = async (path: string, ...rest: unknown[]) => {
+    const reply = await original(path, ...rest)
+    const [first] = isDone || !path.startsWith(folder) ? [] : (await client.getChildren(folder)).children
+    if (first === undefined) return reply
+    isDone = true
+    await meddle(`${folder}/${first}`)
+    return reply
+  }
+  Object.assign(session, { [method]: delayed })
+}
 
 describe('a lock or other recipe that holds an ephemeral node', () => {
   deletedCases(openVirtualStage)
@@ -60,56 +79,45 @@ describe('a lock or other recipe that holds an ephemeral node', () => {
     assert.equal(held.held, false)
   })
 
-  for (const isReplaced of [false, true]) {
-    it(`is acquired again if its node is ${isReplaced ? 'replaced' : 'deleted'} just before lock() resolves`, async () => {
-      await using ensemble = await createTestEnsemble({ size: 1 })
-      const [a] = ensemble.coords
-      const folder = '/locks/ledger'
-      const { session } = a.recipeContext()
-      const original = session.getChildren.bind(session)
-      let deleted: string | undefined
-      // Delete the node after it has reached the head of the wait queue, but before the lock is returned.
-      session.getChildren = (async (...given: Parameters<typeof original>) => {
-        const found = await original(...given)
-        if (given[0] === folder && deleted === undefined) {
-          deleted = `${folder}/${found.children[0]}`
-          await a.delete(deleted)
-          if (isReplaced) await a.create(deleted)
-        }
-        return found
-      }) as typeof original
-      const held = await ensemble.until(a.lock(folder))
-      assert.ok(deleted !== undefined && held.path !== deleted)
-      assert.equal(held.held, true)
-    })
-  }
+  for (const paths of bothPaths)
+    for (const isReplaced of [false, true]) {
+      it(`is acquired again if its node is ${isReplaced ? 'replaced' : 'deleted'} just before lock() resolves, ${paths}`, async () => {
+        using _ = usingPaths(paths)
+        await using ensemble = await createTestEnsemble({ size: 1 })
+        const [a] = ensemble.coords
+        let deleted: string | undefined
+        onceFirst(a, '/locks/ledger', paths, async (path) => {
+          deleted = path
+          await a.delete(path)
+          if (isReplaced) await a.create(path)
+        })
+        const held = await ensemble.until(a.lock('/locks/ledger'))
+        assert.ok(deleted !== undefined && held.path !== deleted)
+        assert.equal(held.held, true)
+      })
+    }
 })
 
 describe('an election candidate', () => {
-  it('does not start a term if its node has already been deleted', async () => {
-    await using ensemble = await createTestEnsemble({ size: 1 })
-    const [a] = ensemble.coords
-    const { session } = a.recipeContext()
-    const original = session.getChildren.bind(session)
-    let isDeleted = false
-    session.getChildren = (async (...given: Parameters<typeof original>) => {
-      const found = await original(...given)
-      const [first] = found.children
-      if (given[0] === '/election' && first !== undefined && !isDeleted) {
+  for (const paths of bothPaths)
+    it(`does not start a term if its node has already been deleted, ${paths}`, async () => {
+      using _ = usingPaths(paths)
+      await using ensemble = await createTestEnsemble({ size: 1 })
+      const [a] = ensemble.coords
+      let isDeleted = false
+      onceFirst(a, '/election', paths, async (path) => {
         isDeleted = true
-        await a.delete(`/election/${first}`)
-      }
-      return found
-    }) as typeof original
-    let terms = 0
-    const election = a.elect('/election', {
-      onElected: () => {
-        terms += 1
-      },
+        await a.delete(path)
+      })
+      let terms = 0
+      const election = a.elect('/election', {
+        onElected: () => {
+          terms += 1
+        },
+      })
+      await ensemble.advance(1000)
+      assert.deepEqual([isDeleted, terms, election.isLeader], [true, 1, true])
     })
-    await ensemble.advance(1000)
-    assert.deepEqual([isDeleted, terms, election.isLeader], [true, 1, true])
-  })
 })
 
 describe('recipes whose parent node is deleted', () => {

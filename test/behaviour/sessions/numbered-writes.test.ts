@@ -133,7 +133,10 @@ describe('writes with client-assigned sequence numbers (cxids)', () => {
     while (owner.answeredThrough < 4) await ensemble.advance(10)
     assert.deepEqual(
       [1, 2, 3, 4].map((cxid) => owner.results.get(cxid)?.type),
-      ['create', 'error', 'create', 'create'],
+      ['create', 'error', 'error', 'create'],
     )
+    // The cancelled write was still waiting, so it has only used up its number.
+    const { children } = await ensemble.until(ensemble.coord.getChildren('/', { consistency: 'linearizable' }))
+    assert.equal(children.filter((name) => name.startsWith('a-')).length, 2)
   })
 })
