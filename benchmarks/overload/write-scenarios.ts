@@ -24,14 +24,6 @@ export const writeScenarios: Readonly<Record<string, Scenario>> = {
       return (client, limits) => client.setData('/value', value, { signal: signalOf(scene, limits) })
     },
   },
-  submit: {
-    ...common,
-    input: 'jobs of 8 KB, disks of 1 MB per second',
-    prepare(scene) {
-      for (const { disk } of scene.fleet.machines) disk.bytesPerMs = 1000
-      return (client, limits) => client.jobs('jobs').submit(value, { signal: signalOf(scene, limits) })
-    },
-  },
   entities: {
     ...common,
     input: '`route` and `use` of new keys, from a database that needs 8 ms for each',
