@@ -31,7 +31,8 @@ const togetherMs = 5
 const pollMsMax = 250
 /** A queue is crowded if it has this many waiters, and they could give up more often than once per `giveUpGapMs`. */
 const crowdMin = 4
-const giveUpGapMs = 100
+/** It must exceed a hand-over on a slow disk or a busy machine, which takes several commits. */
+const giveUpGapMs = 500
 /** A caller with this much time left is always worth admitting. */
 const ampleMs = 1000
 
