@@ -66,6 +66,16 @@ for (const [name, acquire] of Object.entries(recipes)) {
       )
     })
 
+    test('admits a caller with a long timeout to a crowded queue', async ({ ensemble, a, c, call, surge, waiting }) => {
+      await ensemble.until(acquire(c, {}))
+      for (let index = 0; index < 5; index += 1) call('ahead', c, {}).catch(() => {})
+      await surge(150, short)
+      await ensemble.advance(150)
+      for (const timeoutMs of [100, 5000]) call('late', a, { timeoutMs }).catch(() => {})
+      await ensemble.advance(50)
+      assert.equal(await waiting(), 6)
+    })
+
     test('keeps the queue short, and leaves no node', async ({ ensemble, surge, waiting }) => {
       await surge(400, short)
       assert.ok((await waiting()) <= 8)
