@@ -32,7 +32,9 @@ describe('observe with OpenTelemetry', () => {
     await coord.withLock('/lock', () => {})
     const collected = await reader.metrics()
     // OpenTelemetry omits empty histograms, such as store syncs without a store. No jobs or queues are in use either.
-    const expected = metrics.map(({ name }) => name).filter((name) => !/store_sync|_jobs|_queue|_tasks|_troubles/.test(name))
+    const expected = metrics
+      .map(({ name }) => name)
+      .filter((name) => !/store_sync|_jobs|_queue|_tasks|_troubles/.test(name))
     assert.deepEqual([...collected.keys()].sort(), expected.sort())
     const hasLeader = collected.get('embedded_coord_has_leader')
     assert.deepEqual(
