@@ -106,6 +106,14 @@ describe('the entries of the audit log', () => {
     )
   })
 
+  scenario('name a drained owner of entities without its password', async ({ coord, operator, entries }) => {
+    await coord.entities('/rooms', { address: 'http://ann:secret@10.0.1.17/?key=secret', load: String, unload: String })
+    const [id] = (await coord.getChildren('/rooms/workers')).children
+    const report = await operator.workAction('/rooms', 'drainWorker', { id })
+    assert.match((await entries()).join(), /^drain \/rooms http:\/\/10\.0\.1\.17\//)
+    assert.doesNotMatch(JSON.stringify([report, await operator.recentChanges(), await operator.work()]), /secret/)
+  })
+
   scenario(
     'promise no start of a repeating job while the previous one sleeps',
     async ({ coord, operator, entries }) => {
