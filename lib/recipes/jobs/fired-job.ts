@@ -1,5 +1,6 @@
 /** Reads the state of a repeating job's latest job, for its schedule's history and for operators. */
 import type { RecipeSession } from '../../api/recipe-context.ts'
+import { areSame, isOpen } from '../../core/tree/acl.ts'
 import { below } from '../common/paths.ts'
 import type { FiredJob } from '../schedules/schedule-record.ts'
 import { readJob } from './job.ts'
@@ -24,4 +25,20 @@ export async function readFiredJob(
   const [job] = failed ? [describeDeadLetter({ name, ...failed })] : ended ? describeResult({ name, ...ended }) : []
   if (job === undefined || (job.submittedAt ?? firedAt) < firedAt) return { state: 'ended' }
   return { state: job.state, error: job.error }
+}
+
+/** Like `readFiredJob`, for the schedule's record. It omits an error that the job's ACL may hide from the record's readers. */
+export async function readJobToRecord(
+  session: RecipeSession,
+  paths: JobsPaths,
+  name: string,
+  firedAt: number,
+): Promise<FiredJob> {
+  const job = await readFiredJob(session, paths, name, firedAt)
+  if (job.error === undefined) return job
+  const [own, record] = await Promise.all([
+    session.getAcl(below(job.state === 'failed' ? paths.failed : paths.tasks, name)),
+    session.getAcl(`${paths.root}/schedules/${name}/record`),
+  ])
+  return isOpen(own.acl) || areSame(own.acl, record.acl) ? job : { state: 'failed' }
 }

@@ -5,6 +5,7 @@ import type { Invocation, Run } from '../../../adapters/cli/command.ts'
 import { jobs } from '../../../adapters/cli/commands/jobs.ts'
 import * as commands from '../../../adapters/cli/commands/work.ts'
 import { troublesOf } from '../../../adapters/operator/browser/troubles.ts'
+import { CREATOR_ALL_ACL } from '../../../lib/index.ts'
 import { Operator, operatorCallOf, type Troubled, type WorkKind, workKinds } from '../../../lib/operator/index.ts'
 import { describeRecipe } from '../../../lib/overviews/descriptions.ts'
 import { localContext } from '../../../lib/overviews/local-context.ts'
@@ -136,6 +137,23 @@ describe('a healthy application @slow', () => {
         assert.deepEqual(troublesOf(await scene.operator.work()), [])
       }
     }))
+})
+
+describe('the error of a repeating job @slow', () => {
+  for (const attempts of [1, 20])
+    it(`stays behind the job's ACL (attempts: ${attempts})`, () =>
+      play(1, async ({ coord, operator, sleep }) => {
+        await coord.addAuth('digest', 'payroll:a password')
+        await coord.create('/jobs/x', undefined, { parents: true })
+        await coord.create('/jobs/x/items', undefined, { acl: CREATOR_ALL_ACL })
+        await coord.jobs('x').work(() => assert.fail('salary of Ann'), { attempts })
+        coord.jobs('x').schedule('report', { everyMs: 5000 }, 1)
+        await sleep(22_000)
+        const { data } = await coord.getData('/jobs/x/schedules/report/record')
+        assert.doesNotMatch(JSON.stringify(data), /salary/)
+        const [trouble] = (await operator.work()).schedules[0]?.troubles ?? []
+        assert.match(trouble?.text ?? '', /^the last [3-5] runs failed: .*salary of Ann/)
+      }))
 })
 
 describe('the troubles of a large queue @slow', () => {
