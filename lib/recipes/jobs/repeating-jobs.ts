@@ -9,11 +9,13 @@ import { pauseTrouble, shortageOf, type Trouble } from '../common/troubles.ts'
 import {
   type FiringOverview,
   failureStreakOf,
+  overdueMs,
   type ScheduleOverview,
   scheduleOverview,
   scheduleTroubles,
 } from '../schedules/overview.ts'
 import { firingsOf, type StoredRecord, scheduleIn } from '../schedules/schedule-record.ts'
+import { timesNamed } from '../schedules/schedule-times.ts'
 import { readFiredJob } from './fired-job.ts'
 import { idOfJob, type JobsPaths, jobsPathsOf } from './jobs-tree.ts'
 import { jobsAt, shownName } from './overview.ts'
@@ -54,10 +56,11 @@ async function findTroubles(
   context: RecipeContext,
   path: string,
 ): Promise<readonly Trouble[]> {
-  const troubles = scheduleTroubles(overview)
   const [root, { firings }] = [queueOf(path), overview]
+  if (root === undefined) return scheduleTroubles(overview)
+  const troubles = [...scheduleTroubles(overview), ...(await overdueRun(overview, context))]
   const { state } = firings.at(-1) ?? {}
-  if (root === undefined || (state !== 'waiting' && state !== 'retrying')) return troubles
+  if (state !== 'waiting' && state !== 'retrying') return troubles
   const { paused, workers, draining } = await jobsAt(context, root)
   if (paused !== undefined) {
     const pause = pauseTrouble(paused)
@@ -69,6 +72,21 @@ async function findTroubles(
   if (firings.at(-2)?.state !== 'replaced') return troubles
   const text = 'its job is waiting, and the previous one was still waiting when it was replaced'
   return [...troubles, { kind: 'blocked', severity: 'warning', text }]
+}
+
+/** A firing waits for the previous job, so a job that hangs stops its schedule. */
+async function overdueRun(
+  { path, leader, paused, firings }: ScheduleOverview,
+  context: RecipeContext,
+): Promise<readonly Trouble[]> {
+  const { state = 'ended' } = firings.at(-1) ?? {}
+  if (leader === undefined || paused !== undefined || !['running', 'waiting', 'retrying'].includes(state)) return []
+  const node = await retryAcrossSessions(context, (session) => readNode(session, below(path, 'record'), {}))
+  const { times, zone, settled = 0 } = scheduleIn(node?.data) ?? {}
+  const since = times === undefined ? undefined : timesNamed(times, zone)?.next(settled)
+  if (since === undefined || context.clock.wallNow() - since <= overdueMs) return []
+  const text = 'the next run is overdue, because the previous job has not ended'
+  return [{ kind: 'blocked', severity: 'warning', text, since }]
 }
 
 /** Reports a repeating job to its queue if its last job has failed, unless the queue has its dead letter. */

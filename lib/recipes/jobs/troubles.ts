@@ -69,8 +69,11 @@ async function oldJob(
   { waiting, running, oldestAt: since }: JobsOverview,
   now: number,
 ): Promise<readonly Trouble[]> {
-  const age = waiting > 0 ? longWait : longRun
-  if (since === undefined || now - since <= age.ms) return []
+  if (since === undefined || now - since <= longWait.ms) return []
+  // A job that is delayed or asleep does not wait for the oldest one.
+  const firstAt = (await readEarliest(session, paths, 'waiting', 1))?.[0]?.readyAt ?? since
+  const age = waiting > 0 && firstAt <= now ? longWait : longRun
+  if (now - since <= age.ms) return []
   const [oldest] = (await readEarliest(session, paths, 'oldest', 1)) ?? []
   const job = oldest && idOfJob(oldest.name)
   const text = `the oldest job${job === undefined ? '' : `, ${job},`} has been due for ${age.text}`

@@ -52,7 +52,7 @@ export interface FiringOverview extends FiringRecord {
   readonly state: FiredJob['state'] | 'unknown'
 }
 
-const overdueMs = 60_000
+export const overdueMs = 60_000
 
 /** Reads the overview of the schedule at an absolute path. */
 export async function scheduleOverview(context: RecipeContext, path: string): Promise<ScheduleOverview> {

@@ -25,14 +25,14 @@ import {
 export interface WorkersOverview extends JobCounts {
   /** The path of the task list. */
   readonly path: string
-  /** The number of partitions that keep failing. They also count as waiting or running. Absent if it is 0. */
+  /** The number of tasks and partitions that keep failing. They also count as waiting or running. Absent if it is 0. */
   readonly failing?: number
   /** The number of workers. `workers` may list fewer. */
   readonly workerCount: number
   /** The number of those that take no new tasks. */
   readonly draining: number
   readonly workers: readonly WorkerOverview[]
-  /** Permanently failed tasks, then failing partitions, and then the longest-running tasks, up to the limit. */
+  /** Permanently failed tasks, then those that keep failing, and then the longest-running tasks, up to the limit. */
   readonly tasks: readonly TaskOverview[]
 }
 
@@ -45,8 +45,8 @@ export interface TaskOverview {
   /** The id of the task or job. */
   readonly id: string
   /**
-   * `cancelled` means that the task was cancelled but its function is still running. `failing` is a partition that
-   * keeps failing.
+   * `cancelled` means that the task was cancelled but its function is still running. `failing` is a task or
+   * partition that keeps failing.
    */
   readonly state: 'running' | 'cancelled' | 'failed' | 'failing'
   /** The name of the worker that runs the task. */
@@ -70,7 +70,7 @@ export function workersOverview(context: RecipeContext, path: string, limit: num
     // As in `workers.status()`, a task waits if its worker has given it up or is gone. If the last worker has died,
     // no master is left to clear its inbox.
     const assignments = await assignmentsIn(session, paths)
-    const failing = await failingPartitions(context, session, paths, assignments)
+    const failing = failingTasks(context, assignments)
     const held = assignments.filter(
       ({ session: owner, data, stat }) => owner !== undefined && !assignmentOf(data, stat).free,
     )
@@ -111,17 +111,11 @@ export async function countDraining(session: RecipeSession, parent: string): Pro
   return workers.filter(({ data, stat }) => workerOf(data, stat).isDraining).length
 }
 
-/** A partition is failing from this many failures in a row, which take about 80 s. */
+/** Work is failing from this many failures in a row. They take about 80 s for a partition, and 9 minutes for a task. */
 const failingAfter = 10
 
-async function failingPartitions(
-  { clock }: RecipeContext,
-  session: RecipeSession,
-  paths: WorkersPaths,
-  known?: readonly StoredAssignment[],
-): Promise<readonly TaskOverview[]> {
-  if ((await session.exists(paths.partition)) === undefined) return []
-  return (known ?? (await assignmentsIn(session, paths))).flatMap(({ name: id, session: owner, data, stat }) => {
+function failingTasks({ clock }: RecipeContext, assignments: readonly StoredAssignment[]): readonly TaskOverview[] {
+  return assignments.flatMap(({ name: id, session: owner, data, stat }) => {
     const assignment = assignmentOf(data, stat)
     const { free, revoked, streak, attempt: attempts, name: worker } = assignment
     const isFailing = free
@@ -136,7 +130,8 @@ async function failingPartitions(
 /** Counts the tasks that have failed permanently, and the partitions that keep failing. */
 export async function countFailed(context: RecipeContext, path: string): Promise<number> {
   const [{ session }, paths] = [context, pathsOf(path)]
-  return (await failingPartitions(context, session, paths)).length + (await childCount(session, paths.failed))
+  const assignments = (await session.exists(paths.partition)) === undefined ? [] : await assignmentsIn(session, paths)
+  return failingTasks(context, assignments).length + (await childCount(session, paths.failed))
 }
 
 export function workersTroubles(
@@ -156,11 +151,9 @@ export function workersTroubles(
       troubles.push(failure(failed, `${counted(failed, 'task')} failed`, await failuresIn(session, paths, 1)))
     pushAll(troubles, await repeatedCrashes(context, session, paths))
     if (failing === 0) return troubles
-    const partitions = (await failingPartitions(context, session, paths)).toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    return [
-      ...troubles,
-      failure(failing, `${counted(failing, 'partition keeps', 'partitions keep')} failing`, partitions),
-    ]
+    const tasks = failingTasks(context, await assignmentsIn(session, paths)).toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    const noun = (await session.exists(paths.partition)) === undefined ? 'task' : 'partition'
+    return [...troubles, failure(failing, `${counted(failing, `${noun} keeps`, `${noun}s keep`)} failing`, tasks)]
   })
 }
 

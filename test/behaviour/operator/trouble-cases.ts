@@ -361,6 +361,20 @@ const schedule: Record<string, Case> = {
       return () => coord.jobs('x').work(() => {})
     },
   },
+  'a repeating job that hangs': {
+    kind: 'blocked',
+    text: /^the next run is overdue, because the previous job has not ended/,
+    arrange: async ({ coord, sleep }) => {
+      const released = new AbortController()
+      await coord.jobs('x').work(() => released.signal.aborted || hang(1, released))
+      coord
+        .jobs('x')
+        .schedule('report', every5s, 1)
+        .on('missed', () => {})
+      await sleep(2 * minute)
+      return () => released.abort()
+    },
+  },
   'a repeating job whose worker is always busy': {
     kind: 'blocked',
     text: /^its job is waiting, and the previous one was still waiting/,
@@ -395,6 +409,21 @@ const workers: Record<string, Case> = {
     arrange: async ({ coord }) => {
       await coord.workers('/x').submit(1)
       return () => coord.workers('/x').work(() => {})
+    },
+  },
+  'a task that keeps failing': {
+    kind: 'failing',
+    text: /^1 task keeps failing: k-march \(Error: no disk\)/,
+    arrange: async ({ coord, sleep }) => {
+      const { run, repair } = faulty()
+      const tasks = coord.workers('/x')
+      quiet(await tasks.work(run))
+      await tasks.submit(1, { id: 'march' })
+      await sleep(12 * minute)
+      return () => {
+        repair()
+        return sleep(12 * minute)
+      }
     },
   },
   'more partitions than capacity': {

@@ -139,6 +139,17 @@ describe('a healthy application @slow', () => {
     }))
 })
 
+describe('a long job @slow', () => {
+  it('is no trouble because another job is delayed', () =>
+    play(1, async ({ coord, operator, sleep }) => {
+      await coord.jobs('x').work(() => sleep(1_200_000))
+      await coord.jobs('x').submit(1)
+      await coord.jobs('x').submit(2, { delayMs: 86_400_000 })
+      await sleep(700_000)
+      assert.deepEqual(troublesOf(await operator.work()), [])
+    }))
+})
+
 describe('the error of a repeating job @slow', () => {
   for (const attempts of [1, 20])
     it(`stays behind the job's ACL (attempts: ${attempts})`, () =>
