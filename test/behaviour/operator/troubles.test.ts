@@ -139,6 +139,17 @@ describe('a healthy application @slow', () => {
     }))
 })
 
+describe('a service that has lost its last instance @slow', () => {
+  it('fails the command that names it, as scripts expect', () =>
+    play(1, async (scene) => {
+      await (await scene.coord.services.register('api', { address: '127.0.0.1', port: 1 })).close()
+      await assert.rejects(cli(scene, commands.services, ['api']), {
+        code: 'COORD_NO_NODE',
+        message: /the service at \/services\/api has no instances/,
+      })
+    }))
+})
+
 describe('a long job @slow', () => {
   it('is no trouble because another job is delayed', () =>
     play(1, async ({ coord, operator, sleep }) => {
