@@ -10,9 +10,9 @@ export interface Scene {
   /** Another member, for processes that crash. */
   readonly other: Coord<unknown>
   readonly operator: Operator
-  crash(): void
-  restart(): Promise<Coord<unknown>>
-  sleep(ms: number): Promise<unknown>
+  readonly crash: () => void
+  readonly restart: () => Promise<Coord<unknown>>
+  readonly sleep: (ms: number) => Promise<unknown>
 }
 
 export interface Case {
@@ -452,7 +452,7 @@ const workers: Record<string, Case> = {
     arrange: async ({ coord, other, crash, restart, sleep }) => {
       await coord.workers('/x').partition({ europe: 1 })
       for (let crashes = 0, member = other; ; crashes += 1) {
-        await new Promise((resolve) => member.workers('/x').work((value, run) => hang(resolve(value), run)))
+        await new Promise((resolve) => void member.workers('/x').work((value, run) => hang(resolve(value), run)))
         await sleep(1000)
         if (crashes === 2) return () => sleep(6 * minute)
         crash()

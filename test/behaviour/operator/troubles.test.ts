@@ -60,7 +60,8 @@ const measured = async ({ operator }: Scene): Promise<string[] | undefined> =>
 function play(size: 1 | 3, script: (scene: Scene) => Promise<void>): Promise<unknown> {
   return warningsDuring(async () => {
     await using ensemble = await createTestEnsemble({ size: size as 3, seed: 1, valueEncoding: 'json' })
-    const [coord, other = coord] = ensemble.coords
+    const [coord] = ensemble.coords
+    const other = ensemble.coords.at(1) ?? coord
     let current = other
     const scene: Scene = {
       coord,
@@ -194,8 +195,8 @@ describe('the troubles of a large queue @slow', () => {
         }
       const context = localContext({
         ...operating,
-        node: counted(operating.node),
-        jobIndex: counted(operating.jobIndex),
+        node: counted(operating.node.bind(operating)),
+        jobIndex: counted(operating.jobIndex.bind(operating)),
       })
       const costs: number[] = []
       for (const groups of [100, 500]) {
@@ -277,7 +278,9 @@ describe('the real state @slow', () => {
       assert.notEqual(attempts[1]?.member, attempts[2]?.member)
       await job.result().catch(() => {})
       assert.deepEqual(
-        (await job.status())?.errors.map(({ first, last, error }) => `${first}-${last} ${/first|again/.exec(error)}`),
+        (await job.status())?.errors.map(
+          ({ first, last, error }) => `${first}-${last} ${/first|again/.exec(error)?.[0]}`,
+        ),
         ['1-1 first', '2-8 again'],
       )
     }))
