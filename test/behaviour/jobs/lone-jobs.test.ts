@@ -63,8 +63,8 @@ describe('a run of lone jobs', () => {
   it("does not wake the streams of the queue's other clients", async () => {
     await using stage = await start()
     const [one, ...others] = range(6).map(() => stage.connect())
-    await stage.fleet.until(Promise.all([one, ...others].map((client) => client?.run(4))))
-    const { wake } = WatchStream.prototype
+    await stage.fleet.until(Promise.all([one, ...others].map(async (client) => client?.run(4))))
+    const wake = Reflect.get(WatchStream.prototype, 'wake')
     let wakes = 0
     using _restore = { [Symbol.dispose]: () => Object.assign(WatchStream.prototype, { wake }) }
     WatchStream.prototype.wake = function () {

@@ -64,7 +64,10 @@ describe('the events of a remote view', () => {
     reads.length = 0
     await settle(writer.services.register('api', { address: 'b', port: 2 }))
     await settle(first.update({ port: 3 }))
-    assert.deepEqual(view.instances.map(({ port }) => port).sort(), [2, 3])
+    assert.deepEqual(
+      view.instances.map(({ port }) => port).sort((a, b) => Number(a) - Number(b)),
+      [2, 3],
+    )
     await settle(first.close())
     assert.deepEqual([view.instances.map(({ port }) => port), reads], [[2], []])
   })
@@ -183,7 +186,7 @@ describe('the events of a remote view', () => {
     await fleet.until(client.addWatch('/c/a', 'persistent', (event) => void hasData.push(changesOfEvents.has(event))))
     // A reply holds the events behind it back until the microtasks have run.
     const { clock } = client.session
-    const { afterMicrotasks } = clock
+    const afterMicrotasks = Reflect.get(clock, 'afterMicrotasks')
     const held: (() => void)[] = []
     const answered = client.exists('/c')
     await fleet.advance(1)
