@@ -130,7 +130,13 @@ export function scheduleTroubles(overview: ScheduleOverview): readonly Trouble[]
       text: unfinishedTexts[unfinished],
     },
     paused && pauseTrouble(paused),
-    leader ? undefined : { kind: 'unattended', severity: 'warning', text: 'no process is running this schedule' },
+    leader
+      ? undefined
+      : {
+          kind: 'unattended',
+          severity: 'warning',
+          text: 'no process is running this schedule, or an ACL or a budget rejects its firings',
+        },
   ]
   return troubles.filter((trouble) => trouble !== undefined)
 }
