@@ -90,7 +90,7 @@ describe('import FILE', () => {
     await attempt('/shop --dry-run')
     assert.doesNotMatch((await cli('history')).out, /import/)
     await restore('/shop --reason mistake')
-    assert.match((await cli('history')).out, /\/shop .*import: mistake/)
+    assert.match((await cli('history')).out, /import +\/shop .*imported the backup +mistake/)
   })
 
   it('restores values, ACLs, modes, TTLs and quotas, in place and at another path', async () => {
