@@ -99,11 +99,11 @@ const walking =
   }
 
 const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number, BulkCall]>> = {
-  publish: [8, 9, publishing((name) => name)],
-  'publish below a/b': [11, 12, publishing((name) => `a/b/${name}`)],
+  publish: [6, 9, publishing((name) => name)],
+  'publish below a/b': [10, 12, publishing((name) => `a/b/${name}`)],
   'publish with a folder per key': [9, 15, publishing((name) => `${name}/a`)],
   'rollback of removed keys': [
-    8,
+    7,
     10,
     async (client, names) => {
       const config = await client.treeCache('/c')
@@ -112,7 +112,7 @@ const bulkCosts: Readonly<Record<string, readonly [for10: number, for300: number
     },
   ],
   completeRollOut: [
-    6,
+    4,
     7,
     async (client, names) => {
       const config = await client.treeCache('/c')
