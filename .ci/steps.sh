@@ -47,8 +47,10 @@ steps_of() {
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated $one_seed npm run test:slow -- --jobs 1 --skip behaviour/ensembles/ $skip_long
+      simulated $one_seed npm run test:slow -- --jobs 1 test/behaviour/ --skip behaviour/ensembles/ $skip_long
       simulated $one_seed npm run test:slow -- --jobs 1 behaviour/ensembles/
+      # Some of these tests check what their seeds have reached together.
+      simulated npm run test:slow -- --jobs 1 --skip test/behaviour/
       simulated env MEMBER=remote npm test -- --jobs 1 behaviour/semantics/ behaviour/api/
       ;;
     gate-simulation)
