@@ -108,17 +108,16 @@ describe("the dashboard's dialogs", () => {
         })
 
       for (const hasNewer of [false, true])
-        it(`${release ? 'do not ' : ''}cancel a failed job${hasNewer ? ', and spare a newer job with its id' : ''}`, async () => {
+        it(`cancel a failed job${hasNewer ? ', and spare a newer job with its id' : ''}`, async () => {
           await using stage = await start(release)
           const jobs = stage.coord.jobs('renewals')
           await failJob(stage.coord)
           const page = await stage.visit('jobs/renewals')
           assert.deepEqual(await page.openDialog('RetryCancel'), ['Keep job', 'Cancel job'])
           if (hasNewer) await jobs.submit('february', { id: 'ann', delayMs: 3_600_000 })
-          // The last release cannot check that the dead letter is the one that the dialog showed.
-          assert.match(await page.confirm(`failed-${hasNewer}`), release ? /upgrade it first/ : /1 job cancelled/)
+          assert.match(await page.confirm(`failed-${hasNewer}`), /1 job cancelled/)
           const { failed, waiting } = await jobs.counts()
-          assert.deepEqual([failed, waiting], [release ? 1 : 0, Number(hasNewer)])
+          assert.deepEqual([failed, waiting], [0, Number(hasNewer)])
         })
     })
 
