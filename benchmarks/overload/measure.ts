@@ -52,7 +52,10 @@ async function open(scenario: Scenario, processes: number, seed = 1): Promise<St
     await fleet.sleep(ms)
     if (isOver) await new Promise(() => {})
   }
-  const scene = { fleet, clients, other, sleep }
+  const limitDisks = (bytesPerMs: number): void => {
+    for (const { disk } of fleet.machines) disk.bytesPerMs = bytesPerMs
+  }
+  const scene = { fleet, clients, other, limitDisks, sleep }
   return {
     ...scene,
     call: await fleet.until(Promise.resolve(scenario.prepare(scene))),

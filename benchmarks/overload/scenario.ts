@@ -9,6 +9,8 @@ export interface Scene {
   readonly clients: readonly Client<unknown>[]
   /** A further process, for the other side of the calls, such as a queue's producer. */
   readonly other: Client<unknown>
+  /** Limits the bandwidth of the members' disks. */
+  readonly limitDisks: (bytesPerMs: number) => void
   /** Never resolves once the measurement is over, which ends any loop. */
   readonly sleep: (ms: number) => Promise<void>
 }

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { WaitOptions } from '../../lib/api/waiting/wait-options.ts'
 import type { Client } from '../../lib/index.ts'
+import type { StorageChange } from '../../lib/ports/storage.ts'
 import type { Load } from './measure.ts'
 import type { Scene } from './scenario.ts'
 
@@ -24,7 +25,7 @@ export interface Order {
  * Holds and limits are this many times as long as on the virtual clock. A call that gives up costs up to 2 ms of CPU time,
  * so two cores could not otherwise make 50 times as many calls as a row serves.
  */
-const slowdownOf = (row: string): number => (row === 'semaphore' ? 10 : 5)
+const slowdownOf = (row: string): number => ({ semaphore: 10, setData: 2 })[row] ?? 5
 
 const { wallOffsetMs, ports, index, storage }: Start = JSON.parse(process.argv[2] as string)
 // The library captures `Date.now` when it is loaded.
@@ -32,6 +33,16 @@ const trueNow = Date.now
 Date.now = () => trueNow() + wallOffsetMs
 const { joinEnsemble, setWarningHandler } = await import('../../lib/index.ts')
 const { scenarios } = await import('./scenarios.ts')
+const { FileStorage } = await import('../../adapters/storage-file/index.ts')
+
+let diskBytesPerMs = Number.POSITIVE_INFINITY
+
+class SlowStorage extends FileStorage {
+  override async commit(change: StorageChange): Promise<void> {
+    const ms = (change.append ?? []).reduce((sum, { bytes }) => sum + bytes.length, 0) / diskBytesPerMs
+    await Promise.all([super.commit(change), ms > 0 ? sleep(ms) : undefined])
+  }
+}
 
 setWarningHandler(() => {})
 const coord = await joinEnsemble({
@@ -39,7 +50,7 @@ const coord = await joinEnsemble({
   listen: { port: ports[index] as number, host: '127.0.0.1' },
   peers: ports.map((port) => `ws://127.0.0.1:${port}`),
   secret: 'a secret that is only for this benchmark',
-  storage,
+  storage: new SlowStorage(storage),
   valueEncoding: 'json',
 })
 const client = coord as Client<unknown>
@@ -47,13 +58,22 @@ const client = coord as Client<unknown>
 async function serve({ row, limit, perSecond, spanMs }: Order): Promise<number> {
   const scenario = scenarios[row]
   if (scenario === undefined) throw new Error(`there is no row ${row}`)
-  const { saturating = 8 } = scenario
+  const { saturating = 8, warmUp = 2.5 } = scenario
   const slowdown = slowdownOf(row)
   const limitMs = slowdown * (scenario.limitMs ?? 200)
-  const scene: Omit<Scene, 'fleet'> = { clients: [client], other: client, sleep: (ms) => sleep(slowdown * ms) }
+  diskBytesPerMs = Number.POSITIVE_INFINITY
+  const limitDisks = (bytesPerMs: number): void => {
+    diskBytesPerMs = bytesPerMs / slowdown
+  }
+  const scene: Omit<Scene, 'fleet'> = {
+    clients: [client],
+    other: client,
+    limitDisks,
+    sleep: (ms) => sleep(slowdown * ms),
+  }
   // Only rows that do not use the simulated fleet can run here.
   const call = await scenario.prepare(scene as Scene)
-  const from = performance.now() + 2.5 * limitMs
+  const from = performance.now() + warmUp * limitMs
   const to = from + spanMs
   let served = 0
   const callWith = async (limits: WaitOptions): Promise<void> => {
@@ -72,7 +92,8 @@ async function serve({ row, limit, perSecond, spanMs }: Order): Promise<number> 
     limit !== undefined && at < to;
     at -= (Math.log(1 - Math.random()) * 1000) / perSecond
   ) {
-    if (at > performance.now()) await sleep(at - performance.now())
+    const earlyMs = at - performance.now()
+    if (earlyMs > 0) await sleep(earlyMs)
     const limits = limit === 'timeout' ? { timeoutMs: limitMs } : { signal: AbortSignal.timeout(limitMs) }
     calls.push(callWith(limits).catch(requireGiveUp))
   }

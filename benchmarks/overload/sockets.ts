@@ -15,7 +15,7 @@ import type { Order, Start } from './sockets-member.ts'
 /** No two of them differ by a round number. */
 const wallOffsetsMs = [0, 1013, -2537]
 const spanMs = 8000
-const rows = process.argv.length > 2 ? process.argv.slice(2) : ['lock', 'semaphore']
+const rows = process.argv.length > 2 ? process.argv.slice(2) : ['lock', 'semaphore', 'setData']
 const folder = mkdtempSync(join(tmpdir(), 'overload-'))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 const ports = await freePorts(wallOffsetsMs.length)
@@ -40,7 +40,8 @@ let isRight = true
 for (const row of rows) {
   const capacity = await servedUnder({ row, limit: undefined, perSecond: 0, spanMs })
   const cells = [`\`${row}\``, capacity.toFixed(0)]
-  for (const limit of limitKinds) {
+  // A write has no `timeoutMs`.
+  for (const limit of row === 'setData' ? (['signal'] as const) : limitKinds) {
     const shares: number[] = []
     for (const times of [2, 10, 50])
       shares.push(

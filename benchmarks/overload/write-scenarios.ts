@@ -19,9 +19,9 @@ export const writeScenarios: Readonly<Record<string, Scenario>> = {
     ...common,
     input: 'values of 8 KB, disks of 1 MB per second',
     async prepare(scene) {
-      await scene.other.create('/value')
-      for (const { disk } of scene.fleet.machines) disk.bytesPerMs = 1000
-      return (client, limits) => client.setData('/value', value, { signal: signalOf(scene, limits) })
+      const path = await scene.other.create('/value-', undefined, { mode: 'persistent-sequential' })
+      scene.limitDisks(1000)
+      return (client, limits) => client.setData(path, value, { signal: signalOf(scene, limits) })
     },
   },
   entities: {
