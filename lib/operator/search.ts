@@ -4,7 +4,7 @@
 export type Finder = (...texts: readonly (string | undefined)[]) => boolean
 
 /**
- * Returns a predicate that finds `search` within a text. It ignores case, and the escapes and spaces by which the same
+ * Returns a predicate that finds `search` in a string. It ignores case, and the escapes and spaces by which the same
  * JSON differs between a table, an indented view and the operator's keyboard.
  */
 export function finderOf(search: string = ''): Finder {

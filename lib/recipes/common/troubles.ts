@@ -40,7 +40,7 @@ export const briefly = (error: string): string =>
 export const withError = (text: string, error: string | undefined): string =>
   error ? `${text} (${briefly(error)})` : text
 
-/** Appends the first culprits to a text about `total` of them. */
+/** Appends the first culprits to a message about `total` of them. */
 export function naming(text: string, culprits: readonly string[], total: number): string {
   if (culprits.length === 0) return text
   const more = total - culprits.length

@@ -75,7 +75,7 @@ describe('a run of lone jobs', () => {
     assert.equal(wakes, 10)
   })
 
-  it('goes on beyond the allowance of one pull', async () => {
+  it('continues past the allowance of one pull', async () => {
     await using stage = await start()
     const { jobs, run, calls } = stage.connect()
     await stage.fleet.until(run(4))

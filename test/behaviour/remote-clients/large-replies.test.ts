@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { VirtualFleet } from './fleet.ts'
 
-it('sends each client its own large values, also when replies are resent', async () => {
+it('sends each client its own large values, even if replies are resent', async () => {
   await using fleet = await VirtualFleet.start({ members: 1, delayMs: { min: 1, max: 5 } })
   const processes = [1, 2, 3].map(() => fleet.connect<Uint8Array>({ valueEncoding: 'view' }))
   let reads = 0
