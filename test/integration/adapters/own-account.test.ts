@@ -72,6 +72,7 @@ describe('the account of a peer', () => {
     const unlisted = { remoteAddress: '127.0.0.1', remotePort: 1, localAddress: '127.0.0.1', localPort: 1 } as Socket
     let stallMs = 400
     using _ = replaced(fs, 'openSync', (original) => (...args) => {
+      if (args[0] !== '/proc/self/net/tcp') return original(...args)
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, stallMs)
       stallMs = 0
       return original(...args)
@@ -82,7 +83,8 @@ describe('the account of a peer', () => {
     }).enable()
     const accounts = await Promise.all([...pairs.accepted, unlisted].map(peerAccountOf)).finally(() => hook.disable())
     assert.deepEqual(accounts, ['own', 'unknown'])
-    assert.equal(delays[0], 250)
+    // The hook also sees the timers that earlier tests of this process have left running.
+    assert.ok(delays.includes(250), `the timers had ${delays.join(', ')} ms`)
   })
 })
 
