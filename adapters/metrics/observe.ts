@@ -14,6 +14,9 @@ export interface ObservedCoord {
  * responsible for exporting them. Repeated calls have no effect, and the member's samples disappear when the coord is
  * closed.
  *
+ * A scrape waits up to a second for the current values of jobs, queues and tasks. If reading them is slow, they can be
+ * up to a minute old. `troubles` is refreshed every ten seconds, or in a large tree every five minutes.
+ *
  * OpenTelemetry's SDK keeps exporting a series after its member, peer or queue is gone. The gauges of lag, backlog and
  * load then drop to 0. Those of the version, leader, voters, data, memory, timestamps and failed jobs keep their last
  * value, because a 0 would trigger false alerts.

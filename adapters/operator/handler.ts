@@ -53,6 +53,12 @@ const pageOptions = namesOf<OperatorPageOptions>({ authorize: true, values: true
  *
  * A member uses at most 64 MiB of memory for the HTTP responses of the operator dashboard.
  *
+ * A page's search applies to all of its tables. It finds the text of a row and of the row's own page, except for
+ * counts, times, and a job's stack trace, steps and report.
+ *
+ * The overview examines about 50 groups of each queue for troubles, whereas the filter on the queue's page examines
+ * all. A member lists a service without instances for a day, unless it restarts.
+ *
  * @throws `TypeError` if `coord` is not the result of `joinEnsemble`, or if an option is invalid.
  */
 export function operatorPage<V, R extends IncomingMessage = IncomingMessage>(
