@@ -9,7 +9,7 @@ import { backups, page, runProgram, Service } from './service.ts'
 
 const canStop = 'npx --no embedded-coord can-stop orders-1 --reserve'
 const status = 'npx --no embedded-coord status'
-const [save = ''] = blocksOf(page, 'All stores at once', 'sh')
+const [save = ''] = blocksOf(page, 'Erasing the stores sooner', 'sh')
 
 async function serviceOf(store: 'file' | 'level', members: number, founders: number): Promise<Service> {
   const ports = await freePorts(members)
