@@ -14,8 +14,19 @@ export interface ObservedCoord {
  * responsible for exporting them. Repeated calls have no effect, and the member's samples disappear when the coord is
  * closed.
  *
+ * A member reports all job queues and troubles in its `namespace`, regardless of ACLs, and names them relative to that
+ * namespace. Services in different namespaces can therefore each report a different queue as `mails`. To keep those
+ * apart, also group by the label that identifies the service, as in `max by (job, jobs)`.
+ *
+ * `stall_seconds_total` measures the member's event loop. With `thread: true`, that is the worker thread's loop, and
+ * not your application's.
+ *
  * A scrape waits up to a second for the current values of jobs, queues and tasks. If reading them is slow, they can be
  * up to a minute old. `troubles` is refreshed every ten seconds, or in a large tree every five minutes.
+ *
+ * A member reports `tasks_failed` for each path with which its process has called `coord.workers(path)`, provided that
+ * it may read that path. If all workers are remote clients, make that call in a member too. It starts no worker. Each
+ * member reports the whole count, so aggregate with `max`.
  *
  * OpenTelemetry's SDK keeps exporting a series after its member, peer or queue is gone. The gauges of lag, backlog and
  * load then drop to 0. Those of the version, leader, voters, data, memory, timestamps and failed jobs keep their last

@@ -78,6 +78,10 @@ const optionNames = namesOf<SocketIoAdapterOptions>({
  * Creates the value for Socket.IO's `adapter` option. The adapter supports rooms, acknowledgements, `fetchSockets`,
  * `serverSideEmit`, binary payloads and connection state recovery across all servers that use the same `path`.
  *
+ * To broadcast from a process that accepts no client connections, as with `@socket.io/redis-emitter`, use
+ * `new Server({ adapter })` without an HTTP server. Before it exits, call `await io.sockets.adapter.close()`, which
+ * publishes the broadcasts of all namespaces.
+ *
  * Recovery and gaps have these rare cases:
  *
  * - As with the built-in adapter, recovery uses the rooms that the socket had when it disconnected.
