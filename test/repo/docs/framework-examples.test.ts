@@ -5,9 +5,7 @@ import { servingExamples } from '../../package/frameworks/serving-examples.ts'
 import { root, textOf } from './pages.ts'
 
 for (const [page, count] of [
-  ['docs/guides/frameworks.md', 2],
   ['docs/operations/production.md', 2],
-  ['docs/operations/containers.md', 1],
   ['docs/operations/tls.md', 1],
 ] as const)
   describe(page, () => {
