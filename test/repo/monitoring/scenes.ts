@@ -219,6 +219,15 @@ export const incidents: readonly Scene[] = [
     },
   },
   {
+    name: 'a schedule keeps failing',
+    alerts: ['CoordRecipeInTrouble'],
+    happens: async (recording) => {
+      const report = (): Promise<void> => Promise.reject(new Error('no database'))
+      recording.leader.coord?.schedule('report', { everyMs: 60_000 }, report).on('failed', () => {})
+      await recording.pass(8)
+    },
+  },
+  {
     name: 'sessions are opened and never closed',
     alerts: ['CoordSessionsLeak'],
     happens: async (recording) => {
