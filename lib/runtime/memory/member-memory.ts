@@ -11,7 +11,6 @@
 import { zxidZero } from '../../base/zxid.ts'
 import type { Peer } from '../../core/peer.ts'
 import type { ReplicatedState } from '../../core/state/apply.ts'
-import { estimateSize } from '../../core/state/size-estimate.ts'
 import type { StateSize } from '../../core/zab/budgets.ts'
 import type { HealthTracker } from '../health-tracker.ts'
 import type { LeaseLoop } from '../lease/lease-loop.ts'
@@ -40,6 +39,8 @@ export class MemberMemory {
   /** The budgets for memory and disk space that the member has last announced. */
   announced: StateSize
   readonly #parts: MemberParts
+  /** The size that was last compared with the budget. */
+  #checked: StateSize | undefined
 
   constructor(parts: MemberParts) {
     this.#parts = parts
@@ -62,10 +63,14 @@ export class MemberMemory {
     const { state } = peer
     // While the log is replayed, the size is that of the past.
     if (status.serving) {
-      const used = estimateSize(state)
-      if (budget.measure(used.memory, zab.now)) this.announceBudget()
-      budget.check(used)
-      store.logRoom = budget.logRoomBeside(used)
+      const used = state.size
+      const hasNewLimit = budget.measure(used.memory, zab.now)
+      if (hasNewLimit) this.announceBudget()
+      if (hasNewLimit || used !== this.#checked) {
+        this.#checked = used
+        budget.check(used)
+        store.logRoom = budget.logRoomBeside(used)
+      }
     }
     // During a mass deletion, a checkpoint copies every node that it has not read yet to the heap.
     if (!state.isWhole && !budget.fitsCopies(state.tree.frozen?.keptCount ?? 0)) store.restartCheckpoint()
@@ -79,7 +84,7 @@ export class MemberMemory {
     const own = peer.state.lastZxid === zxidZero ? undefined : peer.state
     const fits = (...states: (ReplicatedState | undefined)[]): boolean =>
       budget.fitsBeside(
-        [...new Set(states)].flatMap((held) => (held === undefined ? [] : estimateSize(held))),
+        [...new Set(states)].flatMap((held) => held?.size ?? []),
         loaded,
         peer.zab.log.unpackedCount,
       )

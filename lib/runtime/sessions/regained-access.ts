@@ -9,6 +9,7 @@ import { followsParent } from '../../core/tree/inherited-acl.ts'
 import type { WriteRequest } from '../../core/tree/operation.ts'
 import { parentOf } from '../../core/tree/path.ts'
 import type { Znode } from '../../core/tree/znode.ts'
+import type { Replica } from '../replica.ts'
 
 export interface AclChange {
   readonly zxid: Zxid
@@ -36,18 +37,18 @@ export class AclChanges {
   #forgottenThrough: Zxid = zxidZero
   #applying: Omit<AclChange, 'after'> | undefined
 
-  beforeWrite(tree: DataTree, zxid: Zxid, { operation }: WriteRequest): void {
+  beforeWrite(replica: Pick<Replica, 'state'>, zxid: Zxid, { operation }: WriteRequest): void {
     if (operation.type !== 'setAcl') return
-    const before = tree.find(operation.path)?.acl
+    const before = replica.state.tree.find(operation.path)?.acl
     if (before !== undefined) this.#applying = { zxid, path: operation.path, before }
   }
 
   /** Returns the change that the entry has made, if any. */
-  onApplied(tree: DataTree): AclChange | undefined {
+  onApplied(replica: Pick<Replica, 'state'>): AclChange | undefined {
     const applying = this.#applying
     if (applying === undefined) return undefined
     this.#applying = undefined
-    const node = tree.find(applying.path)
+    const node = replica.state.tree.find(applying.path)
     if (node === undefined || areSame(applying.before, node.acl)) return undefined
     const change = { ...applying, after: node.acl }
     if (this.#recent.push(change) > aclChangesMax) this.#forgottenThrough = (this.#recent.shift() as AclChange).zxid

@@ -55,6 +55,7 @@ describe('the budgets in a random walk', () => {
       const writer = writerOf(seed)
       for (let step = 0; step < 200; step += 1) {
         takeStep(writer, 0.1)
+        for (const state of writer.replicas.states) assert.deepEqual(state.size, estimateSize(state))
         for (const state of step % 5 === 4 ? writer.replicas.states : []) {
           const [real, { disk }] = [Buffer.concat(checkpointOf(state)).length, estimateSize(state)]
           assert.ok(real <= disk, `a checkpoint of ${real} bytes counts as ${disk}`)
