@@ -25,6 +25,8 @@ export interface Heading {
   readonly peer: string
   /** Whether the peer's side uses our member too, so that its cost depends on the interface. */
   readonly isPeerOurs?: boolean
+  /** The last release that lacks the operation. */
+  readonly missingFrom?: string
   /** A small and a large input, with the standard one first. What a size counts differs by row. */
   readonly sizes: readonly [standard: number, other: number]
 }

@@ -67,12 +67,13 @@ type Measure = (side: keyof Sides, via: Via, build: Build) => Promise<number>
 /** Measures the sides in turn, so that noise affects all of them. */
 async function resultsOf({ row, size, vias }: Trial, settings: Settings, measure: Measure): Promise<Result[]> {
   const { name, peer, isPeerOurs = false } = row
+  const hasRelease = settings.release && row.missingFrom !== lastRelease
   const { input, floor } = row.at(size)
   const costs = (): { ours: number[]; theirs: number[] } => ({ ours: [], theirs: [] })
   const results = vias.map((via) => ({
     ...{ name, input, via, peer, ...costs() },
     ...(floor && { floor: [] as number[] }),
-    ...(settings.release && { release: { version: lastRelease, ...costs() } }),
+    ...(hasRelease && { release: { version: lastRelease, ...costs() } }),
   }))
   for (let start = 0; start < settings.starts; start += 1) {
     let peerCost: number | undefined

@@ -2,6 +2,7 @@
 import type { Row } from '../row.ts'
 import { commandRows } from './commands.ts'
 import { configurationRows } from './configuration.ts'
+import { entityRows } from './entities.ts'
 import { jobOperationRows } from './job-operations.ts'
 import { jobRunRows } from './job-runs.ts'
 import { keyValueRows } from './key-value.ts'
@@ -22,6 +23,7 @@ export const rows: readonly Row[] = [
   ...jobRunRows,
   ...jobOperationRows,
   ...scheduleRows,
+  ...entityRows,
   ...configurationRows,
   ...wholeTreeRows,
   ...monitoringRows,
