@@ -4,11 +4,14 @@
  */
 import type { SecureContextOptions, Server } from 'node:tls'
 
-type WithCa = Pick<SecureContextOptions, 'ca'> & { readonly allowPartialTrustChain?: boolean | undefined }
+type WithCa = Pick<SecureContextOptions, 'ca' | 'crl'> & { readonly allowPartialTrustChain?: boolean | undefined }
 
-/** The options to add to those of a TLS client. */
+/**
+ * The options to add to those of a TLS client. With `crl`, a chain must end in its root, because OpenSSL cannot check the
+ * revocation of an intermediate CA without it, and would reject every certificate.
+ */
 export const anchorOptionsOf = (tls: WithCa | undefined): { readonly allowPartialTrustChain?: boolean } =>
-  tls?.ca ? { allowPartialTrustChain: tls.allowPartialTrustChain ?? true } : {}
+  tls?.ca && !tls.crl ? { allowPartialTrustChain: tls.allowPartialTrustChain ?? true } : {}
 
 interface WithContext {
   readonly _sharedCreds?: { readonly context?: { setAllowPartialTrustChain?(): void } }

@@ -1,7 +1,7 @@
 /** Every `ca` option trusts an intermediate CA as given, and nothing else below the same root. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { serveClients } from 'embedded-coord/adapters/clients'
 import { webSocketTransport } from 'embedded-coord/adapters/transport-websocket'
 import { connectZooKeeper, serveZooKeeper } from 'embedded-coord/adapters/zookeeper'
@@ -74,6 +74,32 @@ describe('an intermediate CA', () => {
     await assert.rejects(
       connectZooKeeper(`127.0.0.1:${port}`, { tls: tlsOf('printers', 'company'), connectTimeoutMs: 1000 }),
     )
+  })
+
+  describe('with its root and their revocation lists', () => {
+    function listOf(ca: string, revoked: string): string {
+      const run = (options: string): string => {
+        const line = `ca -config ca.cnf -name ca -md sha256 -cert ${ca}.crt -keyfile ${ca}.key ${options}`
+        return execFileSync('openssl', line.split(' '), { cwd: folder.path, encoding: 'utf8', stdio: 'pipe' })
+      }
+      writeFileSync(folder.at('ca.cnf'), '[ca]\ndatabase = index\n')
+      writeFileSync(folder.at('index'), '')
+      if (ca === (revoked.endsWith('-ca') ? 'company' : `${revoked}-ca`)) run(`-revoke ${revoked}.crt`)
+      return run('-gencrl -crldays 90')
+    }
+
+    for (const revoked of ['printers', 'printers-ca'])
+      test(`admits a valid client, and none after ${revoked} is revoked`, async (world) => {
+        const names = ['company', 'orders-ca', 'printers-ca']
+        const [ca, crl] = [names.map((name) => read(`${name}.crt`)), names.map((name) => listOf(name, revoked))]
+        const tls = { ...tlsOf('orders'), ca, crl, requestCert: true }
+        const coord = await world.join()
+        const { address } = await serveClients(coord, { port: 0, tls, authenticate: () => ({}) })
+        const gateway = `127.0.0.1:${(await serveZooKeeper(coord, { port: 0, tls })).port}`
+        await (await connect(address, { tls: tlsOf('orders'), connectTimeoutMs: 10_000 })).close()
+        await (await connectZooKeeper(gateway, { tls: { ...tlsOf('orders'), ca, crl } })).close()
+        await assert.rejects(connect(address, { tls: tlsOf('printers', 'company'), connectTimeoutMs: 200 }))
+      })
   })
 
   test('must follow the certificate of the key in a chain', async (world) => {
