@@ -1,7 +1,7 @@
 /** Tests the credential files that listeners publish for processes on the same machine. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, utimesSync, writeFileSync } from 'node:fs'
 import { LocalCredential } from '../../../adapters/http-shared/local-credential.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 
@@ -27,5 +27,23 @@ describe('local credential files', () => {
     } finally {
       for (const proof of [first, second]) proof.withdraw()
     }
+  })
+
+  it('are deleted by any new listener once nobody has renewed them for hours', () => {
+    using folder = new TempFolder()
+    // After a restart, a listener with port 0 has another port, and one in a container has the same pid.
+    const names = ['local-7401-1-0a', 'local-key-7401-1-0a', `local-7400-${process.pid}-0a`, 'other']
+    const files = names.map((name) => folder.at(`embedded-coord-${name}`))
+    function keptAfter(hours: number): boolean[] {
+      const touched = new Date(Date.now() - hours * 3_600_000)
+      for (const file of files) {
+        writeFileSync(file, 'x')
+        utimesSync(file, touched, touched)
+      }
+      new LocalCredential(7400, 'machine', [folder.path]).withdraw()
+      return files.map((file) => existsSync(file))
+    }
+    assert.deepEqual(keptAfter(1.5), [true, true, true, true])
+    assert.deepEqual(keptAfter(4), [false, false, false, true])
   })
 })
