@@ -238,6 +238,16 @@ describe('the layouts of recipes', () => {
     assert.deepEqual(await recognized(coord), ['schedule /schedule/x'])
   })
 
+  it("let a restore recover an application's emptied inbox, which resembles that of an idle task list", async () => {
+    await using coord = await start()
+    await plant('/ann/inbox/1', '/ann/tasks/1')(coord)
+    for (const path of ['/ann/inbox/1', '/ann/tasks/1']) await coord.delete(path)
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.delete('/ann', { recursive: true })
+    const said = await runCli(['import', folder.at('backup'), '/ann'], { COORD_PEERS: coord.member.address })
+    assert.deepEqual((await coord.getChildren('/ann')).children.sort(), ['inbox', 'tasks'], said.text)
+  })
+
   it('recognize a drained queue whose folders are persistent, as those of 0.1.0 are', async () => {
     await using coord = await start()
     for (const path of ['/x/items', '/x/taken']) await coord.create(path, undefined, { parents: true })
