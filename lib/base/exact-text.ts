@@ -8,7 +8,12 @@ const slips: readonly (readonly [pattern: RegExp, name: string, advice: string])
     'a control character or surrounding whitespace',
     'Check for Windows line ends in an env file',
   ],
-  [/(?<![a-z])undefined(?![a-z])/, "the word 'undefined'", 'Check for a missing environment variable'],
+  // Between other words, it is more likely to be meant, as in a preview of the branch `fix-undefined-user`.
+  [
+    /(?:^|[./\\])undefined(?![a-z])|(?<![a-z])undefined(?:$|[./\\])/,
+    "the word 'undefined'",
+    'Check for a missing environment variable',
+  ],
 ]
 
 /**

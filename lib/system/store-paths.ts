@@ -17,7 +17,8 @@ export function requireExactDirectory(option: string, directory: string): void {
 
 /** Call this before anything that quotes `path`, because a URL may have a password or a signature. */
 export function rejectUrl(option: string, path: string, expected = 'the path of a file'): void {
-  if (/^[a-z][a-z\d+.-]+:\/\//i.test(path))
+  // An env file may have left its quotes or a space.
+  if (/^[\s"']*[a-z][a-z\d+.-]+:\/\//i.test(path))
     throw new TypeError(`${option} must be ${expected}, not the URL ${shown(withoutCredentials(path))}`)
 }
 

@@ -76,12 +76,30 @@ describe('an option that selects the data', () => {
       assert.deepEqual(readdirSync(folder.path), [])
     })
 
+  it('accepts the word undefined inside a name, as in that of a branch', async () => {
+    const branch = 'fix-undefined-user'
+    await (await joinEnsemble({ storage: folder.at(branch, 'coord'), namespace: `/previews/${branch}` })).close()
+    assert.match(String(postgresLease(pool, `orders-${branch}`).description), /orders-fix-undefined-user/)
+  })
+
   it('does not quote the password of a URL that is taken for a directory', async () => {
     for (const name of ['share', 'storage'])
       for (const end of ['', '\r'])
         await assert.rejects(joinEnsemble({ [name]: `postgres://orders:hunter2@db/orders${end}` }), (error: Error) =>
           /^\w+ must be an absolute path, not the URL "postgres:\/\/db\/orders(\\r)?"$/.test(error.message),
         )
+  })
+
+  it('does not quote the password of a URL that keeps the quotes or the space of an env file', async () => {
+    for (const [start, end] of [
+      ['"', '"'],
+      ["'", "'"],
+      [' ', ''],
+    ])
+      await assert.rejects(
+        joinEnsemble({ storage: `${start}postgres://orders:hunter2@db/orders${end}` }),
+        (error: Error) => /not the URL/.test(error.message) && !error.message.includes('hunter2'),
+      )
   })
 
   it('does not quote the password or the signature of a URL that is taken for a snapshot file', async () => {
