@@ -241,6 +241,21 @@ describe('the real state @slow', () => {
       assert.deepEqual(await states(), ['done', 'replaced', 'ended'])
     }))
 
+  for (const [size, result, state] of [
+    ['small', 'sent', 'done'],
+    ['large', 'x'.repeat(2000), 'ended'],
+  ])
+    it(`of a repeating job with a ${size} result is ${state} after more than a minute`, () =>
+      play(1, async ({ coord, operator, sleep }) => {
+        await coord.jobs('x').work(() => result)
+        const schedule = coord.jobs('x').schedule('report', { everyMs: 90_000 }, 1)
+        for (const _ of [1, 2]) await new Promise((resolve) => schedule.once('fired', resolve))
+        await sleep(80_000)
+        const states = (await operator.work()).schedules[0]?.firings.map((firing) => firing.state)
+        assert.deepEqual(states, [state, state])
+        assert.equal((await coord.exists('/jobs/x/ended'))?.numChildren ?? 0, Number(state === 'done'))
+      }))
+
   it('of a step is running in its second attempt, and ended once its workflow has failed', () =>
     play(1, async ({ coord, operator, sleep }) => {
       let attempts = 0
