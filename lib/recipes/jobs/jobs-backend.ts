@@ -69,6 +69,8 @@ export interface Submission {
    * exists.
    */
   readonly keptMs: number
+  /** Set if a full group or queue that is draining should give the outcome `draining`. It needs feature level 13. */
+  readonly mayWait?: true
 }
 
 /** One attempt of a call on a queue, in one session. */

@@ -1,5 +1,6 @@
 /** How the groups of a queue share its places, and when a job waits for one. */
 import assert from 'node:assert/strict'
+import { ignoring } from '../../../lib/base/errors.ts'
 import type { GroupEntry } from '../../../lib/core/jobs/index-reads.ts'
 import { type JobRun, setWarningHandler } from '../../../lib/index.ts'
 import type { Member } from '../../../lib/runtime/member.ts'
@@ -59,6 +60,81 @@ describe('the room of a job group', () => {
     assert.deepEqual(rejected, ['broken', 'broken', 'paused', 'paused'])
     await ensemble.advance(310_000)
     assert.deepEqual(rejected.slice(4), ['idle', 'idle'])
+  })
+
+  it('rejects at once in the queue of the calling job, whose runs could all be waiting', async () => {
+    const pages = jobs('pages')
+    await ensemble.until(pages.setLimits({ sizeMaxPerGroup: 2 }))
+    const visited: number[] = []
+    const crawl = async (page: number): Promise<void> => {
+      visited.push(page)
+      if (page < 5)
+        await times(3, () => pages.submit(page + 1, { group: 'host' }).catch(ignoring('COORD_QUOTA_EXCEEDED')))
+    }
+    await ensemble.until(pages.work(crawl))
+    await ensemble.until(pages.submit(0, { group: 'host' }))
+    await ensemble.advance(1000)
+    assert.deepEqual(visited, [0, 1, 2, 3, 4, 5])
+  })
+
+  describe('that a job waits for', () => {
+    const submit = (n: number, signal?: AbortSignal) => jobs('hooks').submit(n, { group: 'acme', signal })
+    const deliver = (delivered: number[] = []) =>
+      ensemble.until(jobs('hooks').work((n) => ensemble.sleep(200).then(() => void delivered.push(n))))
+
+    beforeEach(async () => {
+      await ensemble.until(jobs('hooks').setLimits({ sizeMaxPerGroup: 1 }))
+      await ensemble.until(submit(0))
+    })
+
+    it("is reported as full when the call's signal aborts", async () => {
+      const skip = new AbortController()
+      const fanOut = () => times(2, (n) => submit(n, skip.signal).catch(({ code, group }) => `${code} ${group}`))
+      await ensemble.until(jobs('events').work(fanOut))
+      const event = await ensemble.until(jobs('events').submit(0))
+      await ensemble.advance(1000)
+      skip.abort()
+      assert.deepEqual(await ensemble.until(event.result()), await times(2, () => 'COORD_QUOTA_EXCEEDED acme'))
+    })
+
+    for (const [name, add] of Object.entries(adders))
+      it(`costs no attempt if the worker closes during ${name}`, async () => {
+        const work = () => jobs('imports').work(async (n, run) => void (await add(n, run)), { attempts: 1 })
+        const worker = await ensemble.until(work())
+        const job = await ensemble.until(jobs('imports').submit(1))
+        await ensemble.advance(1000)
+        await ensemble.until(worker.close())
+        const delivered: number[] = []
+        await ensemble.until(work())
+        await deliver(delivered)
+        await ensemble.until(job.result())
+        await ensemble.advance(1000)
+        assert.deepEqual(delivered, [0, 1])
+      })
+
+    it('gets no further jobs from a job that was cancelled', async () => {
+      await ensemble.until(jobs('imports').work(() => times(5, submit)))
+      const job = await ensemble.until(jobs('imports').submit(0))
+      await ensemble.advance(10_000)
+      await ensemble.until(Promise.all([jobs('hooks').setLimits({}), job.cancel()]))
+      await ensemble.advance(5000)
+      assert.equal((await ensemble.until(jobs('hooks').counts())).waiting, 1)
+    })
+
+    it('is waited for again once it has recovered from a standstill', async () => {
+      const work = async (): Promise<void> => {
+        for (const n of [1, 2, 3]) await submit(n)
+      }
+      await ensemble.until(jobs('imports').work(work, { attempts: 1 }))
+      const run = async () => ensemble.until((await ensemble.until(jobs('imports').submit(0))).result(), 400_000)
+      await assert.rejects(run(), /is full/)
+      const delivered: number[] = []
+      await deliver(delivered)
+      await ensemble.advance(1000)
+      await run()
+      await ensemble.advance(1000)
+      assert.deepEqual(delivered, [0, 1, 2, 3])
+    })
   })
 
   it('applies the size limit to a replacement that changes its group', async () => {
