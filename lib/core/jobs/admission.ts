@@ -1,6 +1,9 @@
 /**
  * Decides whether a queue has room for a job. Submissions, replacements, child jobs and retries all pass through here,
  * so each meets the hard quotas, the budgets, the size limit of its group and that of the queue.
+ *
+ * A job that an ordinary write creates meets only the quotas and the budgets. Size limits must not reject a schedule's
+ * firing, which would be lost, or stop an import halfway. A producer behind the gateway makes the same writes.
  */
 import { featureLevel, hasLevel13 } from '../features.ts'
 import { rejectsOverdraft } from '../tree/overdraft.ts'

@@ -9,9 +9,8 @@
  */
 import { featureLevel, hasLevel13 } from '../features.ts'
 import type { DataTree } from './data-tree.ts'
-import type { DecisionRecord } from './decisions.ts'
 import { isTurn } from './ephemeral-nodes.ts'
-import type { EntryStamp, SnapshotRecord } from './operation.ts'
+import type { EntryStamp } from './operation.ts'
 import type { SessionId } from './session-id.ts'
 
 const MiB = 2 ** 20
@@ -36,16 +35,6 @@ export interface OverdraftContext {
 
 export const isSpent = ({ pressure, level = featureLevel }: EntryStamp): boolean =>
   pressure?.reserve === 'spent' && hasLevel13(level)
-
-/**
- * A snapshot has the overdraft in the record of a rate limit that cannot exist. Release 0.14.0 reads no other record or
- * field, and must be able to restore the snapshot.
- */
-export const overdraftRecords = (bytes: number): Extract<SnapshotRecord, { kind: 'decision' }>[] =>
-  bytes === 0 ? [] : [{ kind: 'decision', record: { of: 'limit', path: '/zookeeper', serial: bytes, keys: [] } }]
-
-export const overdraftIn = (record: DecisionRecord): number | undefined =>
-  record.of === 'limit' && record.path === '/zookeeper' ? record.serial : undefined
 
 function reject(context: OverdraftContext): true {
   context.isOverBudget = true

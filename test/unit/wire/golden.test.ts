@@ -81,6 +81,8 @@ add(
 )
 add('stored snapshot head', stored.snapshotHead, store.encodeSnapshotHead, store.decodeSnapshotHead)
 add('stored records', records, store.encodeRecords, decodeRecords)
+const overdrawn = { kind: 'header', zxid: batchOfAdds.first, clockMs: 3, version: 1, overdraft: 70_000 } as const
+add('stored header with an overdraft', [overdrawn], store.encodeRecords, decodeRecords)
 add('stored sessions with owners', ownedSessions, store.encodeRecords, decodeRecords)
 add('stored decisions', decisionRecords, store.encodeRecords, decodeRecords)
 add('stored job records', jobRecords, store.encodeRecords, decodeRecords)

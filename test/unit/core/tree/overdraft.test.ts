@@ -1,6 +1,9 @@
 /** Writes that look like those of running work, or whose size is not in their request, meet the overdraft too. */
 import assert from 'node:assert/strict'
+import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
+import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
 import type { Operation, SubOperation } from '../../../../lib/core/tree/operation.ts'
+import { encodeSlice, readRecords } from '../../../../lib/wire/stored.ts'
 import { bytes, create, Fixture, remove, setData } from './fixture.ts'
 
 const root = '/jobs/mails'
@@ -29,6 +32,13 @@ class SpentState extends Fixture {
     return { type: 'multi', operations, ifHeld: { path: '/lock', czxid: this.stat('/lock').czxid } }
   }
 
+  /** Replaces the state with a copy from its snapshot. A lasting copy starts a new ensemble. */
+  restore(isLasting: boolean): void {
+    const [frozen, restoration] = [this.state.freeze(), new TreeRestoration(isLasting)]
+    while (!frozen.isDone) readRecords(encodeSlice(frozen, 2 ** 16), restoration)
+    this.state = new ReplicatedState(restoration.finish())
+  }
+
   accepts(operation: Operation): boolean {
     const result = this.do(operation)
     if (result.type === 'error') assert.equal(result.code, 'COORD_QUOTA_EXCEEDED')
@@ -45,6 +55,23 @@ describe('an overdraft that is used up @slow', () => {
     assert.equal(register(create(`${root}/workers/notes`, { data })), false)
     assert.equal(register(create(`${root}/inbox/v`, { data })), false)
     assert.equal(register(create(`${root}/inbox/v`)), true)
+  })
+
+  it('is still used up after a restart', () => {
+    const state = new SpentState()
+    state.restore(false)
+    assert.equal(state.accepts(state.fenced(create('/new'))), false)
+  })
+
+  it('leaves no trace in the first snapshot of a new ensemble, which may have members of 0.14.0', () => {
+    const state = new SpentState()
+    state.restore(true)
+    const records = state.state.freeze().take(2 ** 16)
+    assert.equal('overdraft' in (records[0] as object), false)
+    assert.equal(
+      records.some((one) => one.kind === 'decision' && one.record.of === 'limit'),
+      false,
+    )
   })
 
   it('counts the ACLs of the parents that a write creates', () => {
