@@ -53,6 +53,11 @@ export class Recovery {
     this.#handlers = handlers
   }
 
+  /** The feature level of the checkpoint, which is known even if its records cannot be decoded. */
+  get checkpointLevel(): number | undefined {
+    return this.#head?.configurations.at(-1)?.configuration.features
+  }
+
   /** Consumes one checkpoint chunk while the store opens (see `ChunkTaker`). */
   readonly take = async (chunk: Uint8Array, total: number): Promise<void> => {
     if (this.#failure !== undefined) return
@@ -107,7 +112,14 @@ export class Recovery {
     const read = { entries: 0, bytes: 0 }
     let epoch = 0
     for (const { bytes } of records) {
-      const batch = decodeBatch(bytes)
+      let batch: Batch
+      try {
+        batch = decodeBatch(bytes)
+      } catch (error) {
+        // An earlier batch may have raised the feature level, which explains the error.
+        resume(batches)
+        throw error
+      }
       if (lastOf(batch) > (this.#head?.zxid ?? 0n)) {
         if (epochOf(batch.first) !== epoch) this.olderLog = { ...read }
         epoch = epochOf(batch.first)
