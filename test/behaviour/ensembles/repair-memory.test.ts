@@ -69,6 +69,20 @@ describe('the repair of a store @slow', () => {
     assert.ok(Buffer.concat(checkpoint?.chunks ?? []).length > 6_000_000)
   })
 
+  it('works through a wrapper that forwards only the documented fields of a change', async () => {
+    const store = new FileStorage(directory)
+    const failed = new AbortController()
+    const commit = ({ reset, values, truncateAfter, stage, checkpoint, purgeThrough, append }: StorageChange) =>
+      store
+        .commit({ reset, values, truncateAfter, stage, checkpoint, purgeThrough, append })
+        .catch((error: unknown) => {
+          failed.abort(error)
+          throw error
+        })
+    await using coord = await start(wrap(store, { commit }), failed.signal)
+    assert.equal((await coord.getChildren('/', { consistency: 'linearizable' })).children.length, 61)
+  })
+
   it('begins again after a failed slice', async () => {
     const store = new FileStorage(directory)
     let slices = 0
