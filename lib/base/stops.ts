@@ -4,3 +4,5 @@
 export const stopReservedMs = 60_000
 
 export const stoppingText = (name: string): string => `${name} is closing, or has reserved a stop`
+
+export const noFounderText = 'every quorum must include a founding member, and none would remain'

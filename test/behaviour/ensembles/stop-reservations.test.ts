@@ -34,6 +34,16 @@ describe('reserveStop', () => {
     assert.equal((await ensemble.until(new Operator(leader).mayStop(second.member.name))).mayStop, false)
   })
 
+  it('answers no to the only founding member of three healthy voters, and says why', async () => {
+    await using ensemble = await createTestEnsemble({ ...options, size: 1 })
+    const [founder] = ensemble.coords
+    const others = [await ensemble.join(), await ensemble.join()]
+    await ensemble.advance(5000)
+    assert.deepEqual(await reserveAll(ensemble, [founder, ...others]), [false, true, false])
+    await ensemble.advance(61_000)
+    assert.match((await ensemble.until(new Operator(founder).mayStop())).reason, /must include a founding member/)
+  })
+
   test('gives the next voter its turn as soon as the first has restarted', async (ensemble) => {
     for (const coord of [...ensemble.coords]) {
       assert.equal(await ensemble.until(coord.reserveStop()), true)
