@@ -30,11 +30,12 @@ import {
   pairsOf,
   serialOf,
   withMore,
+  withOneEndLess,
   without,
   withoutFirst,
 } from './permit-list.ts'
 
-/** Once the reserve is spent, a list grows only to this many expiry times. Its earliest permits then count for longer. */
+/** Once the reserve is spent, a list grows only to this many expiry times. Some permits then count a little longer. */
 const endsIfSpent = 8
 
 type Request = DecisionRequest<'limit'>
@@ -159,9 +160,9 @@ export class LimitOperation {
     let free = limit - countOf(own) - (carried === undefined ? 0 : countOf(carried))
     const granted = uses === 0 || !hasRoom ? 0 : Math.max(0, Math.min(calls, Math.floor(free / uses)))
     if (granted > 0) {
-      const ends = Math.max(endsIfSpent, (own.length - firstAt) / 2)
+      const lengthIfSpent = Math.max(firstAt + 2 * endsIfSpent, own.length)
       own = withMore(own, this.#endOfGrant(own), granted * uses)
-      if (isSpent(this.#context.stamp)) own = bounded(own, ends)
+      if (own.length > lengthIfSpent && isSpent(this.#context.stamp)) own = withOneEndLess(own)
       const others = this.#isLevel5
         ? withCarriedList(live, perMs, carried && bounded(carried))
         : live.filter((list) => !isCarried(list))

@@ -106,14 +106,25 @@ export function merged(known: PermitList, pairs: PermitPairs | undefined): Permi
 }
 
 /**
- * Shortens a permit list to `ends` entries by merging the earliest entries. Merged permits take the latest of their
+ * Shortens a permit list to `endsMax` entries by merging the earliest entries. Merged permits take the latest of their
  * expiry times, so no permit expires early.
  */
-export function bounded(list: PermitList, ends: number = endsMax): PermitList {
-  const keptFrom = list.length - 2 * Math.min(ends, endsMax)
+export function bounded(list: PermitList): PermitList {
+  const keptFrom = list.length - 2 * endsMax
   if (keptFrom <= firstAt) return list
   const count = Math.min(Number.MAX_SAFE_INTEGER, countOf(list.slice(0, keptFrom + 2)))
   return [serialOf(list), periodOf(list), list[keptFrom] as number, count, ...list.slice(keptFrom + 2)]
+}
+
+/**
+ * Merges the entry whose neighbours are closest into its successor. The list needs three entries. The first is kept, or
+ * steady grants would postpone it forever, and so is the last, in which a refund looks for the latest grant.
+ */
+export function withOneEndLess(list: PermitList): PermitList {
+  const spanAt = (at: number): number => (list[at + 2] as number) - (list[at - 2] as number)
+  let closest = firstAt + 2
+  for (let at = closest + 2; at < list.length - 2; at += 2) if (spanAt(at) < spanAt(closest)) closest = at
+  return withMore(list.toSpliced(closest, 2), list[closest + 2] as number, list[closest + 1] as number)
 }
 
 /**
