@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { ReplicatedState } from '../../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../../lib/core/state/restoration.ts'
+import { openAcl } from '../../../../lib/core/tree/acl.ts'
+import { exactMark } from '../../../../lib/core/tree/inherited-acl.ts'
 import type { Operation, SubOperation } from '../../../../lib/core/tree/operation.ts'
 import { encodeSlice, readRecords } from '../../../../lib/wire/stored.ts'
 import { bytes, create, Fixture, remove, setData } from './fixture.ts'
@@ -55,6 +57,12 @@ describe('an overdraft that is used up @slow', () => {
     assert.equal(register(create(`${root}/workers/notes`, { data })), false)
     assert.equal(register(create(`${root}/inbox/v`, { data })), false)
     assert.equal(register(create(`${root}/inbox/v`)), true)
+  })
+
+  it('accepts the ACL that a node has, but no mark of inheritance in front of it', () => {
+    const state = new SpentState()
+    assert.equal(state.accepts({ type: 'setAcl', path: '/room', acl: openAcl, version: -1 }), true)
+    assert.equal(state.accepts({ type: 'setAcl', path: '/room', acl: [exactMark, ...openAcl], version: -1 }), false)
   })
 
   it('is still used up after a restart', () => {
