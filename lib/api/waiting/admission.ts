@@ -6,9 +6,13 @@
  * most do, only as many callers may have a call in progress as finish well within that patience. The others are passed
  * over until they give up too, or have proved more patient. The limit ends with the surge.
  *
+ * Callers also give up while the ensemble stalls, or because a newer call replaces theirs. A surge therefore needs a call
+ * that was answered, but slowly, and callers that still give up afterwards. If no call is answered, a probe stands in.
+ *
  * A signal stands for a caller, and only its first call counts. A long-lived signal is therefore never held up, and
  * neither is the rest of a request that has begun.
  */
+import { allSettled } from '../../base/all-settled.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { isLongLived, throwIfAborted, whenAborted } from '../../system/aborts.ts'
@@ -20,11 +24,16 @@ const surgeScore = 5
 const patienceMsMin = 50
 /** A surge ends when no call has been passed over or delayed for this long, or for twice the patience. */
 const calmMs = 2000
+/** A call that is answered sooner has met no queue. A member does not hold writes back for less. */
+const queueMsMin = 250
+/** A silence of this length starts a probe. After a stall, the calls behind the probe are answered sooner. */
+const silenceMs = 100
 
 const nothing = (): void => {}
 
 export class Admission {
   readonly #clock: Pick<Clock, 'now' | 'setTimer'>
+  readonly #probe: (() => Promise<unknown>) | undefined
   /** The signals of the callers that have been admitted, or have proved patient. */
   readonly #known = new WeakSet<AbortSignal>()
   /** The callers whose writes are being passed over. */
@@ -43,9 +52,16 @@ export class Admission {
   #fastestMs = 0
   /** The shortest duration of any call. A caller that gives up sooner would also have done so without a queue. */
   #latencyMs: number | undefined
+  /** From when callers that give up do so because of a queue. Undefined until a call has met one. */
+  #queuedFrom: number | undefined
+  #isProbing = false
+  /** Since when calls have been in progress, and none has been answered. */
+  #silentSince = 0
 
-  constructor(clock: Pick<Clock, 'now' | 'setTimer'>) {
+  /** `probe` makes a call that waits behind all earlier ones. Without it, callers that give up suffice for a surge. */
+  constructor(clock: Pick<Clock, 'now' | 'setTimer'>, probe?: () => Promise<unknown>) {
     this.#clock = clock
+    this.#probe = probe
   }
 
   /** How many callers may have a call in progress. It is infinite outside a surge. */
@@ -64,6 +80,7 @@ export class Admission {
   setOutage(isOutage: boolean): void {
     this.#since = isOutage ? Number.POSITIVE_INFINITY : this.#clock.now()
     this.#latencyMs = undefined
+    this.#queuedFrom = undefined
     for (const { fail } of this.#passedOver.values()) fail()
   }
 
@@ -99,6 +116,9 @@ export class Admission {
   enter(signal: AbortSignal | undefined): (hasTimedOut?: boolean) => void {
     const startedAt = this.#clock.now()
     if (signal !== undefined) this.#known.add(signal)
+    if (this.#inProgress === 0) this.#silentSince = startedAt
+    // A probe that waited for callers to give up would have a much longer queue ahead. It never rejects.
+    else if (startedAt >= this.#silentSince + silenceMs) void this.#probeQueue(startedAt)
     this.#inProgress += 1
     this.#enteredAt = startedAt
     this.#hasArrival = true
@@ -163,8 +183,9 @@ export class Admission {
     // A lone caller, such as a debounced one, has not waited in a queue.
     if (waitedMs < Math.max(patienceMsMin, this.#latencyMs ?? 0) || this.#inProgress === 0 || !this.#hasArrival) return
     this.#hasArrival = false
-    this.#score += 1
-    if (this.#score < surgeScore) return
+    this.#score = Math.min(this.#score + 1, surgeScore)
+    const isQueued = this.#probe === undefined || now >= (this.#queuedFrom ?? Number.POSITIVE_INFINITY)
+    if (this.#score < surgeScore || !isQueued) return
     this.#score = 0
     this.#since = now
     this.#limit = 1
@@ -173,8 +194,24 @@ export class Admission {
     this.#extendSurge(now)
   }
 
+  async #probeQueue(startedAt: number): Promise<void> {
+    if (this.#probe === undefined || this.#isProbing || this.#queuedFrom !== undefined || startedAt < this.#since)
+      return
+    this.#isProbing = true
+    const [{ status }] = await allSettled([this.#probe()])
+    this.#isProbing = false
+    if (status === 'fulfilled' && startedAt >= this.#since) this.#noteIfQueued(this.#clock.now() - startedAt)
+  }
+
+  #noteIfQueued(tookMs: number): void {
+    if (tookMs >= queueMsMin) this.#queuedFrom ??= this.#clock.now() + silenceMs
+  }
+
   /** Steers the duration of calls to a third of the way from the fastest to the patience. */
   #onAnswered(tookMs: number, now: number): void {
+    this.#silentSince = now
+    if (this.#score === 0 && now >= this.#surgeEndsAt + calmMs) this.#queuedFrom = undefined
+    this.#noteIfQueued(tookMs)
     this.#score = Math.max(0, this.#score - 2)
     this.#latencyMs = Math.min(this.#latencyMs ?? tookMs, tookMs)
     if (now >= this.#surgeEndsAt) return

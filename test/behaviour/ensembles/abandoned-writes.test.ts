@@ -4,6 +4,8 @@ import type { Client } from '../../../lib/coord/client.ts'
 import { SurgeStage } from '../../simulation/surges/surge.ts'
 
 const data = new Uint8Array(20_000)
+/** Long enough for a client to detect a surge. */
+const surgeMs = 1000
 const ignore = (): void => {}
 
 type Write = (client: Client<Uint8Array>, options: { signal?: AbortSignal }) => Promise<unknown>
@@ -52,7 +54,7 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
         await fleet.until(write(client, { signal: shutdown.signal }))
         const errors = new Set<string>()
         const call = () => write(client, { signal: stage.signalAfter(100) }).catch(({ name }) => errors.add(name))
-        await stage.offer({ perSecond: 250, ms: 300, call })
+        await stage.offer({ perSecond: 250, ms: surgeMs, call })
         const patient = [undefined, shutdown.signal, lock.signal].map((signal) =>
           write(client, signal ? { signal } : {}),
         )
@@ -76,6 +78,39 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       }
       await debounce(1)
       await debounce(3)
+    })
+
+    it('are not passed over because callers give up while the disks stall', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      const write = (ms: number) => client.setData('/a', undefined, { signal: stage.signalAfter(ms) })
+      const stallEndsAt = fleet.now + 1200
+      for (const { disk } of fleet.machines) disk.syncMs = () => Math.max(2, stallEndsAt - fleet.now)
+      const imports: Promise<unknown>[] = []
+      const call = (): void => {
+        write(200).catch(ignore)
+        imports.push(write(30_000).catch(({ code }) => code))
+      }
+      await stage.offer({ perSecond: 50, ms: 1500, call })
+      assert.ok(!(await fleet.until(Promise.all(imports))).includes('COORD_THROTTLED'))
+    })
+
+    it('keep the last version of each document if every save aborts the previous one', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      for (const { disk } of fleet.machines) disk.syncMs = () => 60
+      const edit = async (index: number): Promise<void> => {
+        const path = await client.create(`/document-${index}`)
+        await fleet.sleep(11 * index)
+        for (let keys = 0; keys < 20; keys += 1) {
+          const save = new AbortController()
+          client.setData(path, Uint8Array.of(keys), { signal: save.signal }).catch(ignore)
+          await fleet.sleep(55)
+          save.abort()
+        }
+        await client.setData(path, Uint8Array.of(20), { signal: new AbortController().signal })
+      }
+      await fleet.until(Promise.all([0, 1, 2, 3, 4].map(edit)))
     })
 
     it('all succeed without a signal, although the disks need many request timeouts for them', async () => {
