@@ -89,6 +89,11 @@ export class Admission {
     return !this.#known.has(signal) && !isLongLived(signal)
   }
 
+  /** Admits the caller of a deletion, which may be a clean-up, unless the deletion would pass that caller's earlier write. */
+  noteDeletion(signal: AbortSignal): void {
+    if (!this.#passedOver.has(signal)) this.#known.add(signal)
+  }
+
   /** Whether a new caller must be passed over, which prolongs the surge. */
   passesOver(): boolean {
     if (this.#inProgress < this.limit) return false

@@ -113,6 +113,30 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       await fleet.until(Promise.all([0, 1, 2, 3, 4].map(edit)))
     })
 
+    it('share the fate of a deletion with the same signal in a surge', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      await fleet.until(Promise.all(['/old', '/stale', '/fenced'].map((path) => client.create(path))))
+      const call = () => client.setData('/a', data, { signal: stage.signalAfter(100) }).catch(ignore)
+      await stage.offer({ perSecond: 250, ms: surgeMs, call })
+      for (let count = 0; count < 10; count += 1) void call()
+      const [move, replace, cleanUp] = [1, 2, 3].map(() => ({ signal: stage.signalAfter(60_000) }))
+      const outcomes = [
+        client.create('/new', undefined, move),
+        client.delete('/old', move),
+        client.delete('/stale', replace),
+        client.create('/stale', undefined, replace),
+        client.multi([{ type: 'delete', path: '/fenced' }], cleanUp),
+      ].map((written) =>
+        written.then(
+          () => 'applied',
+          ({ code }) => code,
+        ),
+      )
+      const expected = ['COORD_THROTTLED', 'COORD_THROTTLED', 'applied', 'applied', 'applied']
+      assert.deepEqual(await fleet.until(Promise.all(outcomes)), expected)
+    })
+
     it('all succeed without a signal, although the disks need many request timeouts for them', async () => {
       await using stage = await start(processes, 1000)
       const { fleet, client, clients } = stage
