@@ -1,5 +1,6 @@
 /** A write whose caller has given up is not sent, and a surge passes over only callers that may be impatient. The disks store 1 MB per second. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import type { Client } from '../../../lib/coord/client.ts'
 import { SurgeStage } from '../../simulation/surges/surge.ts'
 
@@ -135,6 +136,30 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       )
       const expected = ['COORD_THROTTLED', 'COORD_THROTTLED', 'applied', 'applied', 'applied']
       assert.deepEqual(await fleet.until(Promise.all(outcomes)), expected)
+    })
+
+    it('reach the log in a surge with the signal of lockAll or of a scheduled run', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      const locks = await fleet.until(client.lockAll(['/one', '/two']))
+      const firing = await fleet.until(
+        new Promise<AbortSignal>((resolve) => {
+          client.schedule('import', { everyMs: 1000 }, ({ signal }) => {
+            resolve(signal)
+            return once(signal, 'abort')
+          })
+        }),
+      )
+      const call = () => client.setData('/a', data, { signal: stage.signalAfter(100) }).catch(ignore)
+      await stage.offer({ perSecond: 250, ms: surgeMs, call })
+      for (let count = 0; count < 10; count += 1) void call()
+      const write = (signal: AbortSignal) =>
+        client.setData('/a', data, { signal }).then(
+          () => 'applied',
+          ({ code }) => code,
+        )
+      const outcomes = await fleet.until(Promise.all([locks.signal, firing, stage.signalAfter(60_000)].map(write)))
+      assert.deepEqual(outcomes, ['applied', 'applied', 'COORD_THROTTLED'])
     })
 
     it('all succeed without a signal, although the disks need many request timeouts for them', async () => {
