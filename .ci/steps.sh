@@ -29,7 +29,7 @@ in_process="$tests --folder unit --folder behaviour"
 
 # These keep the gate within its time. The group release-gate runs without them.
 one_seed='env SEEDS=1'
-two_seeds='env START=3 SEEDS=2'
+two_seeds='env SEEDS=2'
 skip_long='--skip long-outage'
 skip_mutant_tools='--skip mutant-copy --skip recipe-mutants'
 
