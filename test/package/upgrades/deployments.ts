@@ -10,8 +10,8 @@ import type { Site } from './site.ts'
 
 /** The three processes of an example. */
 export interface Deployment {
-  /** The flags and variables with which the CLI reaches the ensemble. */
-  readonly tool: () => readonly [flags: readonly string[], env?: NodeJS.ProcessEnv]
+  /** The flags with which the CLI reaches the ensemble. */
+  readonly flags: () => readonly string[]
   readonly startAll: () => void
   /** Replaces the oldest process with one of the installed build. */
   readonly replace: () => Promise<void>
@@ -25,11 +25,15 @@ export interface Example {
   readonly title: string
   readonly program: string
   readonly losesDataInFullStop?: boolean
-  /** `ports` are free. The first one is the `memberPort` of the site. */
-  readonly deploy: (site: Site, ports: readonly number[]) => Deployment | Promise<Deployment>
+  /** What the changelog says about a short secret: it must be replaced, or may stay behind mutual TLS. */
+  readonly shortSecret?: 'replaced' | 'kept'
+  readonly deploy: (site: Site) => Deployment | Promise<Deployment>
 }
 
-const secret = 'the secret of the rehearsed ensemble'
+/** The addresses that the network namespace of a rehearsal has besides loopback. */
+export const subnet = '10.9.0'
+export const shortSecret = 'a short secret'
+const [memberPort, port] = [7400, 8080]
 const three = [0, 1, 2]
 
 const assertCountedOnce = (answers: readonly string[]): void =>
@@ -46,7 +50,7 @@ function founders(
     startAll: () => three.forEach(start),
     replace: async () => {
       const pid = site.pids[0] as number
-      await site.until('the member can stop', () => site.command<boolean>('canStop', pid))
+      await site.until('the member can stop', () => site.command<boolean>('reserveStop', pid))
       await site.stop(pid)
       start(indexes.get(pid) as number)
     },
@@ -54,20 +58,20 @@ function founders(
 }
 
 /** Interchangeable replicas with new addresses. A replica starts before its predecessor stops. */
-async function replicas(site: Site, [memberPort, port]: readonly number[]): Promise<Deployment> {
+async function replicas(site: Site): Promise<Deployment> {
   // A closed predecessor spares the first replica the wait for `replaceAfterMs`.
   const closed = { cluster: 'closed', epoch: 1, addresses: [], replaceAfterMs: 30_000, isClosed: true }
   const lease = fileLease(site.folder.at('lease'))
   await lease.replace(undefined, encodeRecord(closed, 'first'), new AbortController().signal)
   const hosts = new Map<number | undefined, string>()
   const start = (): void => {
-    const host = `127.0.0.${hosts.size + 2}`
-    const variables = { POD_IP: host, PRIVATE_IP: host, HOST: host, PORT: `${port}`, COORD_SECRET: secret }
+    const host = `${subnet}.${hosts.size + 1}`
+    const variables = { POD_IP: host, PRIVATE_IP: host, HOST: host, PORT: `${port}` }
     hosts.set(site.spawn(variables).pid, host)
   }
   const hostAt = (index: number): string => hosts.get(site.pids.at(index)) ?? assert.fail('no such replica runs')
   return {
-    tool: () => [['--peers', `ws://${hostAt(-1)}:${memberPort}`], { COORD_SECRET: secret }],
+    flags: () => ['--peers', `ws://${hostAt(-1)}:${memberPort}`],
     startAll: () => three.forEach(start),
     replace: async () => {
       start()
@@ -83,16 +87,15 @@ export const examples: readonly Example[] = [
   {
     title: 'the shop, with share',
     program: 'shop/shop.ts',
-    deploy: (site, [, port]) => {
+    deploy: (site) => {
       // The shop starts its other processes itself, and replaces those that exit.
-      // The shop of release 0.14.0 reads its directory from SHOP_DIR.
-      const start = (): void => void site.spawn({ SHOP_DIR: site.folder.path, PORT: `${port}` }, [site.folder.path])
+      const start = (): void => void site.spawn({ SHOP_DIR: site.folder.path, PORT: `${port}` })
       const mailed = (): string[] =>
         readFileSync(site.folder.at('mails.txt'), 'utf8')
           .match(/(?<=: order )\d+/g)
           ?.map((number) => `${number}\n`) ?? []
       return {
-        tool: () => [['--share', site.folder.at('coord')]],
+        flags: () => ['--share', site.folder.at('coord')],
         startAll: start,
         replace: () => site.stop(site.pids[0] as number),
         request: () => fetch(`http://127.0.0.1:${port}/orders`, { method: 'POST' }),
@@ -107,8 +110,9 @@ export const examples: readonly Example[] = [
   {
     title: 'the production program, with peers',
     program: 'frameworks/machines/server.mjs',
-    deploy: (site, [memberPort, port]) => {
-      const hostOf = (index: number): string => `127.0.0.${index + 1}`
+    shortSecret: 'kept',
+    deploy: (site) => {
+      const hostOf = (index: number): string => `${subnet}.${index + 1}`
       const [certify] = /^openssl req .*?^\}$/ms.exec(textOf('docs/operations/production.md')) ?? []
       const script = [certify, ...three.map((index) => `certify orders-${index} ${hostOf(index)}`)].join('\n')
       execFileSync('sh', ['-ec', script], { cwd: site.folder.path, stdio: 'pipe' })
@@ -123,8 +127,15 @@ export const examples: readonly Example[] = [
           CONFIGURATION_DIRECTORY: site.folder.at(`orders-${index}`),
           STATE_DIRECTORY: site.folder.at(`orders-${index}`),
         })),
-        tool: () => [
-          ['--peers', peers, '--ca', fileOf('ca.crt'), '--cert', fileOf('tls.crt'), '--key', fileOf('tls.key')],
+        flags: () => [
+          '--peers',
+          peers,
+          '--ca',
+          fileOf('ca.crt'),
+          '--cert',
+          fileOf('tls.crt'),
+          '--key',
+          fileOf('tls.key'),
         ],
         request: (number) => fetch(`http://${hostOf(number % 3)}:${port}/`),
         verify: assertCountedOnce,
@@ -134,7 +145,10 @@ export const examples: readonly Example[] = [
   {
     title: 'the microservices, with peers',
     program: 'microservices/main.ts',
-    deploy: (site, [, ...ports]) => {
+    // Its members use the application's HTTP server, which may be behind a proxy.
+    shortSecret: 'replaced',
+    deploy: (site) => {
+      const ports = three.map((index) => port + index)
       const peers = three.map((index) => `ws://127.0.0.1:${ports[index]}`).join()
       const read = async <T>(index: number, path: string): Promise<T> =>
         (await (await fetch(`http://127.0.0.1:${ports[index]}${path}`)).json()) as T
@@ -143,10 +157,10 @@ export const examples: readonly Example[] = [
           NAME: ['gateway', 'orders', 'billing'][index],
           PORT: `${ports[index]}`,
           PEERS: peers,
-          COORD_SECRET: secret,
+          COORD_SECRET: shortSecret,
           COORD_DIR: site.folder.at(`member-${index}`),
         })),
-        tool: () => [['--peers', peers], { COORD_SECRET: secret }],
+        flags: () => ['--peers', peers],
         request: (number) =>
           fetch(`http://127.0.0.1:${ports[0]}/orders`, { method: 'POST', body: `{"id":"${number}","items":1}` }),
         verify: async (answers) => {
@@ -163,12 +177,14 @@ export const examples: readonly Example[] = [
   {
     title: 'replicas with bootstrap and an archive',
     program: 'frameworks/kubernetes-archive/server.mjs',
+    shortSecret: 'replaced',
     deploy: replicas,
   },
   {
     title: 'replicas with bootstrap, in memory',
     program: 'frameworks/postgres-replicas/server.mjs',
     losesDataInFullStop: true,
+    shortSecret: 'replaced',
     deploy: replicas,
   },
 ]

@@ -2,13 +2,30 @@
 import assert from 'node:assert/strict'
 import { appendFileSync, readFileSync } from 'node:fs'
 
+/** The parts of load.ts in which every process must make progress. */
+export const activities = [
+  'lock',
+  'lease',
+  'put',
+  'take',
+  'send',
+  'receive',
+  'payment',
+  'order',
+  'announcement',
+] as const
+
+export type Activity = (typeof activities)[number]
+
 export type Entry =
   /** The process has joined, and accepts the commands of workload.ts at `port`. */
   | { readonly type: 'started'; readonly port: number }
   | { readonly type: 'exited'; readonly code: number }
   /** The ensemble has acknowledged a write, so its effect `id` must happen exactly once. */
   | { readonly type: 'promised' | 'happened'; readonly id: string }
-  | { readonly type: 'taken' | 'released'; readonly lock: string }
+  | { readonly type: 'taken' | 'released'; readonly lock: string; readonly permits: number }
+  /** The process has completed this round of an activity. */
+  | { readonly type: 'progressed'; readonly activity: Activity; readonly round: number }
   | { readonly type: 'failed'; readonly error: string }
 
 type Line<T extends Entry['type']> = Entry & { readonly type: T; readonly pid: number }
@@ -38,19 +55,28 @@ export class Ledger {
 
   /** The promised effects that have not happened yet. */
   outstanding(): string[] {
-    const happened = new Set(this.all('happened').map(({ id }) => id))
-    return this.all('promised').flatMap(({ id }) => (happened.has(id) ? [] : id))
+    const happened = new Set(this.#idsOf('happened'))
+    return this.#idsOf('promised').filter((id) => !happened.has(id))
   }
 
-  /** Asserts that nothing has happened twice, and that no lock has had two holders. */
+  /** Asserts that only promised effects have happened, none of them twice, and that no lock has had too many holders. */
   assertSafe(): void {
-    assert.deepEqual(repeatsOf(this.all('happened').map(({ id }) => id)), [], 'effects that happened twice')
+    const [promised, happened] = [this.#idsOf('promised'), this.#idsOf('happened')]
+    assert.deepEqual(repeatsOf(promised), [], 'writes that were lost, so that another write has repeated them')
+    assert.deepEqual(repeatsOf(happened), [], 'effects that happened twice')
+    const known = new Set(promised)
+    const unpromised = happened.filter((id) => !known.has(id))
+    assert.deepEqual(unpromised, [], 'effects of writes that were not acknowledged')
     const holders = new Map<string, number>()
-    for (const { type, lock, pid } of this.all('taken', 'released')) {
-      assert.equal(holders.get(lock), type === 'taken' ? undefined : pid, `${lock} has two holders`)
-      if (type === 'taken') holders.set(lock, pid)
-      else holders.delete(lock)
+    for (const { type, lock, permits } of this.all('taken', 'released')) {
+      const count = (holders.get(lock) ?? 0) + (type === 'taken' ? 1 : -1)
+      assert.ok(count >= 0 && count <= permits, `${lock} has ${count} holders`)
+      holders.set(lock, count)
     }
+  }
+
+  #idsOf(type: 'promised' | 'happened'): string[] {
+    return this.all(type).map(({ id }) => id)
   }
 }
 

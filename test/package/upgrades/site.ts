@@ -4,17 +4,19 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { JoinOptions } from 'embedded-coord'
 import { buildSync } from 'esbuild'
 import { examplesOf, lastRelease } from '../../released/build.ts'
 import { isRunning, outputOf } from '../../support/children.ts'
 import { TempFolder } from '../../support/temp-folder.ts'
 import { until } from '../../support/until.ts'
-import { Ledger } from './ledger.ts'
+import { activities, Ledger } from './ledger.ts'
+import type { Views } from './load.ts'
 
-/** A build of the example: the folder of the package that it runs on, and what it adds to its `joinEnsemble` options. */
+/** A build of the example: the folder of the package that it runs on, and its changed `joinEnsemble` options. */
 export interface Build {
   readonly library: string
-  readonly options: readonly string[]
+  readonly options: JoinOptions
 }
 
 export const patienceMs = 120_000
@@ -28,14 +30,12 @@ export class Site implements AsyncDisposable {
   readonly folder: TempFolder = new TempFolder()
   readonly ledger: Ledger = new Ledger(this.folder.at('ledger'))
   readonly #example: string
-  readonly #memberPort: number
   readonly #children = new Map<ChildProcess, () => string>()
   #builds = 0
 
-  /** `example` is the program's path in the folder of examples. `memberPort` replaces its port 7400. */
-  constructor(example: string, memberPort: number) {
+  /** `example` is the program's path in the folder of examples. */
+  constructor(example: string) {
     this.#example = example
-    this.#memberPort = memberPort
     for (const [path, text] of Object.entries(examplesOf(lastRelease))) {
       mkdirSync(dirname(this.folder.at('examples', path)), { recursive: true })
       writeFileSync(this.folder.at('examples', path), text)
@@ -45,10 +45,9 @@ export class Site implements AsyncDisposable {
   /** Builds the example with the workload, and points the link `current` at it, from which all processes start. */
   install({ library, options }: Build): void {
     const [original, directory] = [this.folder.at('examples', this.#example), this.folder.at(`${++this.#builds}`)]
-    let program =
-      `import { joinWithWorkload, stopWorkload } from ${JSON.stringify(join(import.meta.dirname, 'workload.ts'))}
-      ${examplesOf(lastRelease)[this.#example]}`.replace('port: 7400', `port: ${this.#memberPort}`)
-    program = replaceOnce(program, 'joinEnsemble({', `joinWithWorkload({${options.map((one) => `${one},`).join('')}`)
+    let program = `import { joinWithWorkload, stopWorkload } from ${JSON.stringify(join(import.meta.dirname, 'workload.ts'))}
+      ${examplesOf(lastRelease)[this.#example]}`
+    program = replaceOnce(program, 'joinEnsemble({', `joinWithWorkload(${JSON.stringify(options)}, {`)
     program = replaceOnce(program, 'await coord.close(', 'await stopWorkload(); await coord.close(')
     writeFileSync(original, program.replace('import pg from', 'import * as pg from'))
     const replaced = ['pg', ...['postgres', 'kubernetes'].map((name) => `embedded-coord/adapters/bootstrap-${name}`)]
@@ -72,9 +71,9 @@ export class Site implements AsyncDisposable {
   }
 
   /** Starts a process in a group of its own, which includes the processes that it starts. */
-  spawn(variables: NodeJS.ProcessEnv, args: readonly string[] = []): ChildProcess {
+  spawn(variables: NodeJS.ProcessEnv): ChildProcess {
     const env = { PATH: process.env['PATH'], FOLDER: this.folder.path, TEST_PID: `${process.pid}`, ...variables }
-    const child = spawn(process.execPath, [this.folder.at('current/main.mjs'), ...args], { env, detached: true })
+    const child = spawn(process.execPath, [this.folder.at('current/main.mjs')], { env, detached: true })
     this.#children.set(child, outputOf(child))
     return child
   }
@@ -82,6 +81,11 @@ export class Site implements AsyncDisposable {
   /** The output of all processes. */
   get output(): string {
     return [...this.#children.values()].map((output) => output()).join('')
+  }
+
+  /** Whether all processes have exited, and their output is complete. */
+  get isDown(): boolean {
+    return [...this.#children.keys()].every((child) => !isRunning(child) && child.stderr?.readableEnded)
   }
 
   /** The processes that have joined and not exited, oldest first. */
@@ -99,15 +103,36 @@ export class Site implements AsyncDisposable {
     await until(what, check, patienceMs, 250)
   }
 
-  /** Waits until `count` processes run, and each has held the lock and submitted a job after this call. */
+  /** Waits until `count` processes run, each has progressed in every activity after this call, and all views show that. */
   async untilWorking(count: number): Promise<void> {
-    const before = this.ledger.all('promised').length
-    await this.until(`${count} processes work`, () => {
-      const recent = this.ledger.all('promised').slice(before)
-      const works = (pid: number): boolean =>
-        ['lock', 'payment'].every((name) => recent.some(({ id }) => id.startsWith(`${name}-${pid}-`)))
-      return this.pids.filter(works).length === count
-    })
+    const before = this.ledger.all('progressed').length
+    await this.until(`${count} processes have started`, () => this.pids.length === count)
+    for (const activity of activities)
+      await this.until(`every process progresses in the activity ${activity}`, () => {
+        const recent = this.ledger.all('progressed').slice(before)
+        return this.pids.every((pid) => recent.some((line) => line.pid === pid && line.activity === activity))
+      })
+    await this.untilViewsAreCurrent()
+  }
+
+  /**
+   * Waits until every process shows the announcements that have been acknowledged before this call. Caches keep those of
+   * a process that has exited, and groups and services must not.
+   */
+  async untilViewsAreCurrent(): Promise<void> {
+    const announcements = this.ledger.all('progressed').filter(({ activity }) => activity === 'announcement')
+    const rounds = new Map(announcements.map(({ pid, round }) => [pid, round]))
+    const { pids } = this
+    for (const pid of pids)
+      await this.until(`the views of process ${pid} are current`, async () => {
+        const { openCache, protectedCache, group, service } = await this.command<Views>('views', pid)
+        const shows = (view: Views['group'], all: readonly number[]): boolean =>
+          all.every((one) => (view[one] ?? -1) >= (rounds.get(one) ?? 0))
+        return (
+          [openCache, protectedCache].every((view) => shows(view, [...rounds.keys()])) &&
+          [group, service].every((view) => shows(view, pids) && Object.keys(view).length === pids.length)
+        )
+      })
   }
 
   /** Stops a process with SIGTERM, and asserts that it exits cleanly. */

@@ -1,6 +1,6 @@
 /**
  * Recipes that are added to each example of a rehearsal. They follow the manual of the last release, and run unchanged
- * on both releases. Some run all the time, and the test fills and empties the others through `commands`.
+ * on both releases. Those of load.ts run all the time, and the test fills and empties the others through `commands`.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -8,26 +8,24 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Coord, type CoordError, CREATOR_ALL_ACL, type JoinOptions, joinEnsemble } from 'embedded-coord'
-import { Ledger } from './ledger.ts'
+import {
+  failed,
+  happened,
+  ledger,
+  promised,
+  repeat,
+  stopLoad,
+  unless,
+  useChannel,
+  useLocks,
+  useQueue,
+  useViews,
+} from './load.ts'
+import { aclOfTenant, tenantCount } from './tenants.ts'
 
-const ledger = new Ledger(`${process.env['FOLDER']}/ledger`)
-const promised = (...ids: string[]): void => {
-  for (const id of ids) ledger.note({ type: 'promised', id })
-}
-const happened = (id: string): void => ledger.note({ type: 'happened', id })
-const failed = (error: unknown): void => ledger.note({ type: 'failed', error: String((error as Error).stack) })
-
-const stopping = new AbortController()
-const loops: Promise<unknown>[] = []
 const workers: { close(): Promise<void> }[] = []
 const graceMs = 60_000
-const pauseMs = 500
 const day = 86_400_000
-
-async function stopLoad(): Promise<void> {
-  stopping.abort()
-  await Promise.all(loops)
-}
 
 /**
  * Lets the running work finish before the example calls `close()`, whose time limit would otherwise interrupt a job on a
@@ -38,23 +36,14 @@ export async function stopWorkload(): Promise<void> {
   await Promise.all(workers.splice(0).map((worker) => worker.close()))
 }
 
-export async function joinWithWorkload(options: JoinOptions): Promise<Coord<unknown>> {
-  const coord = (await joinEnsemble(options)) as Coord<unknown>
+/** `changes` replace the example's own `options`. */
+export async function joinWithWorkload(changes: JoinOptions, options: JoinOptions): Promise<Coord<unknown>> {
+  const coord = (await joinEnsemble({ ...options, ...changes })) as Coord<unknown>
   process.once('exit', (code) => ledger.note({ type: 'exited', code }))
   // An example may start further processes, which must not outlive the test. The call throws once the test is gone.
   setInterval(() => process.kill(Number(process.env['TEST_PID']), 0), 1000).unref()
   start(coord).catch(failed)
   return coord
-}
-
-function repeat(name: string, action: (id: string) => Promise<unknown>): void {
-  const loop = async (): Promise<void> => {
-    for (let count = 0; !stopping.signal.aborted; count += 1) {
-      await action(`${name}-${process.pid}-${count}`).catch(failed)
-      await sleep(pauseMs)
-    }
-  }
-  loops.push(loop())
 }
 
 async function start(coord: Coord<unknown>): Promise<void> {
@@ -63,21 +52,29 @@ async function start(coord: Coord<unknown>): Promise<void> {
   const open = coord.namespace<unknown>('/', { valueEncoding: 'json' })
   await open.runOnce('protect', async () => {
     for (const path of ['/payroll', '/ledger']) await open.create(path, undefined, { acl: CREATOR_ALL_ACL })
+    await open.create('/ledger/turns', 0, { acl: CREATOR_ALL_ACL })
   })
   const payroll = open.namespace('/payroll', { recipeAcl: CREATOR_ALL_ACL })
-  /** The last release leaves the recipes below this node open. */
-  const entries = open.namespace('/ledger').queue<string>('/entries')
-  const payments = payroll.jobs<string, void>('payments')
+  /** Its recipes inherit the ACL, whereas those of `payroll` have their own. */
+  const inheriting = open.namespace('/ledger')
+  const entries = inheriting.queue<string>('/entries')
+  /** A long queue, which rejects items once the budget is 90% full. */
+  const scans = inheriting.queue<{ id: string; image: string }>('/scans')
+  const payments = payroll.jobs<string, string>('payments')
   const orders = open.jobs<string, void>('rehearsed-orders')
   const refunds = payroll.jobs<string, void>('refunds')
   const keys = payroll.keyValue<string>('keys')
 
-  const paying = await payments.work(happened, { capacity: 4, graceMs })
+  const pay = (id: string): string => {
+    happened(id)
+    return `receipt for ${id}`
+  }
+  const paying = await payments.work(pay, { capacity: 4, graceMs })
   const ordering = await orders.work(
     async (id, run) => {
       await run.step('charge', () => happened(`${id} charge`))
       if (id.startsWith('stored')) assert.equal(await run.waitFor('approval'), id)
-      await run.child('payment', payments, `${id} payment`)
+      assert.equal(await run.child('payment', payments, `${id} payment`), `receipt for ${id} payment`)
       await run.sleep('before the survey', 500)
       await run.step('survey', () => happened(`${id} survey`))
     },
@@ -96,39 +93,64 @@ async function start(coord: Coord<unknown>): Promise<void> {
   refunding.on('failed', () => {})
   workers.push(paying, ordering, refunding)
   open.singleton('auditor', ({ signal }) => {
-    ledger.note({ type: 'taken', lock: 'the singleton' })
-    signal.addEventListener('abort', () => ledger.note({ type: 'released', lock: 'the singleton' }))
+    ledger.note({ type: 'taken', lock: 'the singleton', permits: 1 })
+    signal.addEventListener('abort', () => ledger.note({ type: 'released', lock: 'the singleton', permits: 1 }))
   })
 
-  const order = async (id: string): Promise<void> => {
-    await orders.submit(id, { id, idKeptMs: day })
-    promised(`${id} charge`, `${id} payment`, `${id} survey`)
-  }
-  repeat('order', (id) => order(id).then(() => sleep(pauseMs)))
-  repeat('payment', (id) => payments.submit(id).then(() => promised(id)))
-  repeat('lock', (id) =>
-    payroll.withLock('/lock', async (lock) => {
-      ledger.note({ type: 'taken', lock: 'the lock' })
-      await payroll.multi([{ type: 'create', path: `/${id}`, data: id }], { ifHeld: lock })
+  const effectsOfOrder = (id: string): string[] => [`${id} charge`, `${id} payment`, `${id} survey`]
+  repeat('order', async (id) => {
+    const job = await orders.submit(id)
+    promised(...effectsOfOrder(id))
+    await job.result()
+  })
+  repeat('payment', async (id) => {
+    const job = await payments.submit(id)
+    promised(id)
+    assert.equal(await job.result(), `receipt for ${id}`)
+  })
+  useLocks(inheriting)
+  useQueue(inheriting)
+  useChannel(inheriting)
+  const views = await useViews(open, inheriting)
+
+  let scanCount = 0
+  /** Resolves with whether the long queue has accepted an item of this size. */
+  const scan = async (bytes: number): Promise<boolean> => {
+    const id = `scan-${process.pid}-${scanCount++}`
+    const accepted = (): boolean => {
       promised(id)
-      ledger.note({ type: 'released', lock: 'the lock' })
-    }),
-  )
+      return true
+    }
+    return (await scans.put({ id, image: 'x'.repeat(bytes) }).then(accepted, unless('COORD_QUOTA_EXCEEDED'))) ?? false
+  }
 
   const idsOf = (stock: string): string[] => Array.from({ length: 5 }, (_, index) => `stored-${stock}-${index}`)
   const commands: Readonly<Record<string, (argument: string) => unknown>> = {
+    addTenants: async () => {
+      for (let first = 0; first < tenantCount; first += 100) {
+        const numbers = Array.from({ length: 100 }, (_, index) => first + index)
+        await payroll.multi(
+          numbers.map((one) => ({ type: 'create', path: `/tenant-${one}`, data: one, acl: aclOfTenant(one) })),
+        )
+      }
+    },
+    /** Stores scans until the budget rejects them. */
+    fillBudget: async () => {
+      while (await scan(128 * 1024));
+    },
+    scan: () => scan(0),
     /** Stores a paused backlog, suspended workflows, dead letters, kept ids, keys and queue items. */
     fill: async (stock) => {
       const backlog = payroll.jobs<string, void>(stock)
       await backlog.pause()
       for (const [index, id] of idsOf(stock).entries()) {
         await backlog.submit(`${id} backlog`, { group: `customer-${index % 2}`, priority: index })
-        await order(id)
+        await orders.submit(id, { id, idKeptMs: day })
         await assert.rejects((await refunds.submit(id, { id })).result(), { code: 'COORD_JOB_FAILED' })
         await (await payments.submit(`${id} kept`, { id, idKeptMs: day })).result()
         await keys.set(id, id, { ttlMs: day })
         await entries.put(`${id} entry`)
-        promised(`${id} backlog`, `${id} check`, `${id} refund`, `${id} entry`)
+        promised(...effectsOfOrder(id), `${id} backlog`, `${id} kept`, `${id} check`, `${id} refund`, `${id} entry`)
       }
     },
     /** Completes the work that `fill` has stored. */
@@ -147,30 +169,40 @@ async function start(coord: Coord<unknown>): Promise<void> {
       for (let counts = await backlog.counts(); counts.waiting + counts.running > 0; counts = await backlog.counts())
         await sleep(50)
     },
-    /** Reports the stored nodes and queue items as effects. */
+    /** Reports the turns and the stored queue items as effects, and checks the tenants' documents. */
     audit: async () => {
       await coord.sync()
-      for (const name of (await payroll.getChildren('/')).children) if (name.startsWith('lock-')) happened(name)
-      while ((await entries.size()) > 0) {
-        const item = await entries.take()
-        happened(item.value)
-        await item.done()
+      const { data: turns = 0 } = await inheriting.getData<number>('/turns')
+      for (let turn = 1; turn <= turns; turn += 1) happened(`turn ${turn}`)
+      for (const queue of [entries, scans, inheriting.queue<string>('/letters')])
+        while ((await queue.size()) > 0) {
+          const item = await queue.take()
+          happened(typeof item.value === 'string' ? item.value : item.value.id)
+          await item.done()
+        }
+      for (let number = 0; number < tenantCount; number += 1) {
+        const path = `/tenant-${number}`
+        const [{ data }, { acl }] = await Promise.all([payroll.getData(path), payroll.getAcl(path)])
+        assert.deepEqual({ data, acl }, { data: number, acl: aclOfTenant(number) })
       }
     },
     /** The paths that a session without credentials may list. */
     exposed: async () => {
       await using stranger = await coord.openSession()
-      const paths = ['/payroll', '/payroll/jobs/refunds', '/ledger', '/ledger/entries']
+      const inherited = ['entries', 'scans', 'lock', 'letters', 'channel', 'announcements', 'crew']
+      const paths = ['/payroll', '/payroll/jobs/refunds', '/ledger', ...inherited.map((name) => `/ledger/${name}`)]
       const mayList = (path: string): Promise<boolean> =>
         stranger.getChildren(path).then(
           () => true,
-          (error: CoordError) => (error.code === 'COORD_NO_AUTH' ? false : Promise.reject(error)),
+          (error: CoordError) =>
+            ['COORD_NO_AUTH', 'COORD_NO_NODE'].includes(error.code) ? false : Promise.reject(error),
         )
       const answers = await Promise.all(paths.map(mayList))
       return paths.filter((_, index) => answers[index])
     },
     level: () => coord.session.level,
-    canStop: () => coord.canStop(),
+    reserveStop: () => coord.reserveStop(),
+    views,
     stopLoad,
     stopWorkload,
   }
