@@ -183,7 +183,7 @@ steps_of() {
       real_time npm run test:interop -- /deployment.test
       ;;
     package)
-      needs binutils
+      needs binutils iproute2 util-linux
       real_time npm run test:package -- --skip runtimes/ --skip frameworks/ --skip platforms/
       ;;
     runtimes)
