@@ -64,6 +64,8 @@ export function resultsText(results: readonly Result[]): string {
   return `${table}\n\n${[summary, ...releaseText(results)].join(' ')}`
 }
 
+const rowsText = (count: number): string => (count === 1 ? 'one row' : `${count} rows`)
+
 /** Compares the rows that were measured beside a release with that release. Returns one sentence per release. */
 export function releaseText(results: readonly Result[]): string[] {
   return [...new Set(results.flatMap(({ release }) => release?.version ?? []))].map((version) => {
@@ -71,7 +73,7 @@ export function releaseText(results: readonly Result[]): string[] {
     const before = now.flatMap(({ release }) => release ?? [])
     const summaryOf = (costs: readonly Costs[]): string =>
       `a median of ${rounded(medianRatio(costs))}, with ${countAbove(costs, 4)} above 4`
-    return `In the same runs, ${version} had ${summaryOf(before)}, in ${now.length} rows that now have ${summaryOf(now)}.`
+    return `Release ${version} ran beside ${rowsText(now.length)}, and had ${summaryOf(before)}. This release has ${summaryOf(now)}, in those rows.`
   })
 }
 
@@ -82,7 +84,7 @@ export function originOf(results: Breadth): string {
     const starts = ours.length === 1 ? 'one start' : `the cheapest of ${ours.length} starts`
     return `with ${starts} per side and a warm-up of ${warmUp}, on ${machine}`
   })
-  const counted = [...new Set(ways)].map((way) => `${ways.filter((one) => one === way).length} rows ${way}`)
+  const counted = [...new Set(ways)].map((way) => `${rowsText(ways.filter((one) => one === way).length)} ${way}`)
   return `\`npm run bench -- breadth --publish\` measured ${counted.join('; and ')}.`
 }
 

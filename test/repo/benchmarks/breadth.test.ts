@@ -66,7 +66,7 @@ describe('the breadth benchmark', () => {
     assert.deepEqual(lines[2]?.split(/[ |]+/).slice(1, 4), ['3', '5', '0.5'])
     assert.match(
       lines.at(-1) ?? '',
-      /0.14.0 had a median of 5, with 1 above 4, in 1 rows that now have a median of 3, with 0/,
+      /0.14.0 ran beside one row, and had a median of 5, with 1 above 4. This release has a median of 3, with 0/,
     )
   })
 
@@ -83,7 +83,7 @@ describe('the breadth benchmark', () => {
     ])
     assert.match(
       originOf(readBreadth(folder.path)),
-      /1 rows with one start .* 8 rounds, on one; and 1 rows .* 2 starts .* 9 s, on other/,
+      /one row with one start .* 8 rounds, on one; and one row .* 2 starts .* 9 s, on other/,
     )
   })
 
