@@ -15,7 +15,7 @@
 import { allSettled } from '../../base/all-settled.ts'
 import { CoordError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { isLongLived, throwIfAborted, whenAborted } from '../../system/aborts.ts'
+import { abortNow, isLongLived, throwIfAborted, whenAborted } from '../../system/aborts.ts'
 import { untilAborted } from '../../system/bounded-waits.ts'
 
 /** A surge begins when the callers that gave up outnumber twice the answered calls by this much. */
@@ -28,12 +28,21 @@ const calmMs = 2000
 const queueMsMin = 250
 /** A silence of this length starts a probe. After a stall, the calls behind the probe are answered sooner. */
 const silenceMs = 100
+/** A probe may delay reads for this long. In a stall, they would otherwise wait until its end. */
+const probeMsMax = 1000
+
+interface Prober {
+  /** Makes a call that waits behind all earlier ones. The session's later calls wait behind it in turn. */
+  probe(signal: AbortSignal): Promise<unknown>
+  /** Whether a read is pending beside the probe. */
+  hasReads(): boolean
+}
 
 const nothing = (): void => {}
 
 export class Admission {
   readonly #clock: Pick<Clock, 'now' | 'setTimer'>
-  readonly #probe: (() => Promise<unknown>) | undefined
+  readonly #prober: Prober | undefined
   /** The signals of the callers that have been admitted, or have proved patient. */
   readonly #known = new WeakSet<AbortSignal>()
   /** The callers whose writes are being passed over. */
@@ -54,14 +63,15 @@ export class Admission {
   #latencyMs: number | undefined
   /** From when callers that give up do so because of a queue. Undefined until a call has met one. */
   #queuedFrom: number | undefined
-  #isProbing = false
+  /** When the next probe may start. It is infinite during a probe. */
+  #probesFrom = Number.NEGATIVE_INFINITY
   /** Since when calls have been in progress, and none has been answered. */
   #silentSince = 0
 
-  /** `probe` makes a call that waits behind all earlier ones. Without it, callers that give up suffice for a surge. */
-  constructor(clock: Pick<Clock, 'now' | 'setTimer'>, probe?: () => Promise<unknown>) {
+  /** Without `prober`, callers that give up suffice for a surge. */
+  constructor(clock: Pick<Clock, 'now' | 'setTimer'>, prober?: Prober) {
     this.#clock = clock
-    this.#probe = probe
+    this.#prober = prober
   }
 
   /** How many callers may have a call in progress. It is infinite outside a surge. */
@@ -189,7 +199,7 @@ export class Admission {
     if (waitedMs < Math.max(patienceMsMin, this.#latencyMs ?? 0) || this.#inProgress === 0 || !this.#hasArrival) return
     this.#hasArrival = false
     this.#score = Math.min(this.#score + 1, surgeScore)
-    const isQueued = this.#probe === undefined || now >= (this.#queuedFrom ?? Number.POSITIVE_INFINITY)
+    const isQueued = this.#prober === undefined || now >= (this.#queuedFrom ?? Number.POSITIVE_INFINITY)
     if (this.#score < surgeScore || !isQueued) return
     this.#score = 0
     this.#since = now
@@ -199,13 +209,26 @@ export class Admission {
     this.#extendSurge(now)
   }
 
+  /** The probe is cancelled in an outage, once no caller is left, or if it has delayed reads for too long. */
   async #probeQueue(startedAt: number): Promise<void> {
-    if (this.#probe === undefined || this.#isProbing || this.#queuedFrom !== undefined || startedAt < this.#since)
+    const [clock, prober] = [this.#clock, this.#prober]
+    if (prober === undefined || this.#queuedFrom !== undefined || startedAt < Math.max(this.#since, this.#probesFrom))
       return
-    this.#isProbing = true
-    const [{ status }] = await allSettled([this.#probe()])
-    this.#isProbing = false
-    if (status === 'fulfilled' && startedAt >= this.#since) this.#noteIfQueued(this.#clock.now() - startedAt)
+    this.#probesFrom = Number.POSITIVE_INFINITY
+    const cancellation = new AbortController()
+    let pauseMs = 0
+    const check = (): void => {
+      const now = clock.now()
+      const isIdle = this.#inProgress === 0 && now >= this.#enteredAt + queueMsMin
+      if (now >= startedAt + probeMsMax && prober.hasReads()) pauseMs = calmMs
+      if (isIdle || pauseMs > 0 || startedAt < this.#since) abortNow(cancellation)
+      else timer = clock.setTimer(silenceMs, check)
+    }
+    let timer = clock.setTimer(silenceMs, check)
+    const [{ status }] = await allSettled([prober.probe(cancellation.signal)])
+    timer.cancel()
+    this.#probesFrom = clock.now() + pauseMs
+    if (status === 'fulfilled' && startedAt >= this.#since) this.#noteIfQueued(clock.now() - startedAt)
   }
 
   #noteIfQueued(tookMs: number): void {

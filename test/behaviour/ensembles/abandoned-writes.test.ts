@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { Client } from '../../../lib/coord/client.ts'
+import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { SurgeStage } from '../../simulation/surges/surge.ts'
 
 const data = new Uint8Array(20_000)
@@ -94,6 +95,19 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       }
       await stage.offer({ perSecond: 50, ms: 1500, call })
       assert.ok(!(await fleet.until(Promise.all(imports))).includes('COORD_THROTTLED'))
+    })
+
+    it('are passed over in a surge that includes reads', async () => {
+      await using stage = await start(processes)
+      const { fleet, client } = stage
+      const call = (): void => {
+        client.exists('/a').catch(ignore)
+        client.setData('/a', data, { signal: stage.signalAfter(100) }).catch(ignore)
+      }
+      await stage.offer({ perSecond: 250, ms: 2 * surgeMs, call })
+      for (let count = 0; count < 10; count += 1) call()
+      const written = client.setData('/a', data, { signal: stage.signalAfter(60_000) })
+      await assert.rejects(fleet.until(written), { code: 'COORD_THROTTLED' })
     })
 
     it('keep the last version of each document if every save aborts the previous one', async () => {
@@ -191,3 +205,40 @@ for (const [mode, processes] of Object.entries({ 'a member': 3, 'remote clients'
       assert.ok(await served)
     })
   })
+
+for (const [writers, times, withinMs] of [
+  ['two callers have given up', 2, 50],
+  ['callers keep giving up', 30, 500],
+] as const)
+  it(`serves a member's reads while the disks stall, if ${writers} @slow`, async () => {
+    await using stage = await start(3)
+    const { fleet, client, timeOf } = stage
+    const stallEndsAt = fleet.now + 5000
+    for (const { disk } of fleet.machines) disk.syncMs = () => Math.max(2, stallEndsAt - fleet.now)
+    const write = async (): Promise<void> => {
+      for (let count = 0; count < times; count += 1) {
+        client.setData('/a', undefined, { signal: stage.signalAfter(200) }).catch(ignore)
+        await fleet.sleep(150)
+      }
+    }
+    const written = write()
+    await fleet.advance(800)
+    for (let count = 0; count < 5; count += 1) assert.ok((await timeOf(client.exists('/a'))) < withinMs)
+    await fleet.until(written)
+  })
+
+it('serves the reads of a readOnly member that is cut off, once its writers have given up @slow', async () => {
+  await using ensemble = await createTestEnsemble({ size: 3, readOnly: true })
+  const [coord, ...others] = ensemble.coords
+  await ensemble.until(coord.create('/a'))
+  ensemble.partition([coord], others)
+  for (let count = 0; count < 2; count += 1) {
+    const caller = new AbortController()
+    coord.setData('/a', undefined, { signal: caller.signal }).catch(ignore)
+    void ensemble.sleep(300).then(() => caller.abort())
+    await ensemble.advance(150)
+  }
+  await ensemble.advance(4000)
+  assert.notEqual(coord.state, 'connected')
+  assert.notEqual(await ensemble.until(coord.exists('/a'), 100), undefined)
+})
