@@ -32,8 +32,9 @@ describe('local credential files', () => {
   it('are deleted by any new listener once nobody has renewed them for hours', () => {
     using folder = new TempFolder()
     // After a restart, a listener with port 0 has another port, and one in a container has the same pid.
-    const names = ['local-7401-1-0a', 'local-key-7401-1-0a', `local-7400-${process.pid}-0a`, 'other']
-    const files = names.map((name) => folder.at(`embedded-coord-${name}`))
+    const names = ['local-7401-1-0a', 'local-key-7401-1-0a', `local-7400-${process.pid}-0a`]
+    const foreign = ['other', 'local-backup.snapshot']
+    const files = [...names, ...foreign].map((name) => folder.at(`embedded-coord-${name}`))
     function keptAfter(hours: number): boolean[] {
       const touched = new Date(Date.now() - hours * 3_600_000)
       for (const file of files) {
@@ -43,7 +44,7 @@ describe('local credential files', () => {
       new LocalCredential(7400, 'machine', [folder.path]).withdraw()
       return files.map((file) => existsSync(file))
     }
-    assert.deepEqual(keptAfter(1.5), [true, true, true, true])
-    assert.deepEqual(keptAfter(4), [false, false, false, true])
+    assert.deepEqual(keptAfter(1.5), [true, true, true, true, true])
+    assert.deepEqual(keptAfter(4), [false, false, false, true, true])
   })
 })
