@@ -241,11 +241,11 @@ describe('the real state @slow', () => {
       assert.deepEqual(await states(), ['done', 'replaced', 'ended'])
     }))
 
-  for (const [size, result, state] of [
-    ['small', 'sent', 'done'],
-    ['large', 'x'.repeat(2000), 'ended'],
+  for (const [what, result, state] of [
+    ['nothing', undefined, 'done'],
+    ['a value', 'sent', 'ended'],
   ])
-    it(`of a repeating job with a ${size} result is ${state} after more than a minute`, () =>
+    it(`of a repeating job that returns ${what} is ${state} after more than a minute`, () =>
       play(1, async ({ coord, operator, sleep }) => {
         await coord.jobs('x').work(() => result)
         const schedule = coord.jobs('x').schedule('report', { everyMs: 90_000 }, 1)
