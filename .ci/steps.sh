@@ -27,11 +27,15 @@ release_seed=1500000
 tests='npx tsx test/run.ts'
 in_process="$tests --folder unit --folder behaviour"
 
-# These keep the gate within its time. The group release-gate runs without them.
+# These keep the gate within its time on a slow machine. The group release-gate runs without them.
 one_seed='env SEEDS=1'
 two_seeds='env SEEDS=2'
-skip_long='--skip long-outage'
+skip_long_recipes='--skip long-outage --skip broken-workers --skip lanes-walk'
+skip_long_ensembles='--skip bad-links --skip spent-overdraft --skip dropped-state --skip application-changes'
+skip_long_workloads='--skip session-order/ --skip swarm/crashing-work --skip simulation/shop/ --skip simulation/remote/'
 skip_mutant_tools='--skip mutant-copy --skip recipe-mutants'
+skip_long_adapters='--skip storage-file/takeover --skip custom-transport --skip clients/new-ensemble'
+skip_old_compilers='--skip package/types/'
 
 steps_of() {
   case $1 in
@@ -41,14 +45,17 @@ steps_of() {
     release-gate)
       # The gate on the full run's version of Node.js, without skips. Other groups repeat only its seeded files.
       needs openssl gcc libc6-dev procps util-linux
-      one_seed='' two_seeds='' skip_long='' skip_mutant_tools='' steps_of gate
+      (
+        for name in one_seed two_seeds "${!skip_@}"; do declare "$name="; done
+        steps_of gate
+      )
       ;;
     gate-unit)
       first npm run check
       first npx tsx scripts/check-commits.ts
       first npm test
-      simulated $one_seed npm run test:slow -- --jobs 1 test/behaviour/ --skip behaviour/ensembles/ $skip_long
-      simulated $one_seed npm run test:slow -- --jobs 1 behaviour/ensembles/
+      simulated $one_seed npm run test:slow -- --jobs 1 test/behaviour/ --skip behaviour/ensembles/ $skip_long_recipes
+      simulated $one_seed npm run test:slow -- --jobs 1 behaviour/ensembles/ $skip_long_ensembles
       # Some of these tests check what their seeds have reached together.
       simulated npm run test:slow -- --jobs 1 --skip test/behaviour/
       simulated env MEMBER=remote npm test -- --jobs 1 behaviour/semantics/ behaviour/api/
@@ -57,7 +64,7 @@ steps_of() {
       # The full run covers everything that these steps skip.
       simulated npm run test:simulation -- --jobs 1 --skip growth/ --skip long/ --skip mutants/ \
         --skip simulation/core/ --skip simulation/world/ --skip simulation/lease/ --skip simulation/archive/ \
-        --skip deleted-at-random --skip slow-links --skip budget-walk --skip simulation/limits/
+        --skip deleted-at-random --skip slow-links --skip budget-walk --skip simulation/limits/ $skip_long_workloads
       simulated npm run test:simulation -- --jobs 1 simulation/core/ simulation/world/ $skip_mutant_tools
       simulated npm run test:simulation -- --jobs 1 growth/ --grep @sample
       simulated npm run compare -- --sample
@@ -75,10 +82,10 @@ steps_of() {
     gate-processes)
       # The skipped files need openssl. The group `processes` runs them.
       real_time npm run test:integration -- integration/adapters/ integration/sockets/ \
-        --skip container-networks --skip certificate-checks
+        --skip container-networks --skip certificate-checks $skip_long_adapters
       real_time env CYCLES=5 npm run test:integration -- kill-cycles /sharing.test detected-crash \
         stores-of-releases /upgrade.test crash-handlers normal-exits deployments/closing.test
-      real_time npm run test:package -- first-steps doc-examples package/types/
+      real_time npm run test:package -- first-steps doc-examples package/types/ $skip_old_compilers
       real_time npm start
       ;;
     comparison)
