@@ -15,7 +15,7 @@ const moments: Record<string, (disruption: Disruption) => number> = {
 }
 
 /** The methods that the last release lacks. */
-const newCalls = /^Client\.entities$|^Entities\.|^JobGroup\.|^Jobs\.(?:groups|limits|setLimits)$/
+const newCalls = /^Client\.entities$|^Entities\./
 
 function recordEvents(handle: unknown): Set<string> | undefined {
   if (!(handle instanceof EventEmitter)) return undefined
