@@ -10,12 +10,14 @@ interface Acquisition {
   readonly round: number
   readonly isTry: boolean
   readonly abort: AbortController
+  /** Set if enough callers of its session have given up for a surge, in which a call with a signal may be passed. */
+  readonly mayBePassed: boolean
   lease?: Lock | undefined
   isOver?: boolean
 }
 
 function checkOrder(earlier: Acquisition, later: Acquisition): void {
-  if (later.lease === undefined) return
+  if (later.lease === undefined || earlier.mayBePassed) return
   if (earlier.round === later.round) {
     if (earlier.actor === later.actor && !later.isTry) assert.ok(earlier.isOver, "a session's calls were reordered")
     return
@@ -33,7 +35,9 @@ async function semaphore({ ensemble, actors, problems, below, pick, soon, settle
   const waiters = (): Acquisition[] => calls.filter(({ isOver }) => !isOver)
   const acquire = async (round: number): Promise<void> => {
     const [actor, abort] = [pick(actors), new AbortController()]
-    const call: Acquisition = { actor, round, abort, permits: fewest + extra * (actor.id % 2), isTry: below(10) === 0 }
+    const gaveUp = calls.filter((one) => one.actor === actor && one.abort.signal.aborted && one.lease === undefined)
+    const [permits, mayBePassed] = [fewest + extra * (actor.id % 2), !actor.isOld && gaveUp.length >= 3]
+    const call: Acquisition = { actor, round, abort, permits, mayBePassed, isTry: below(10) === 0 }
     calls.push(call)
     if (below(10) === 0) void soon(40, () => abort.abort())
     const pool = actor.recipes.semaphore(actor.session, '/a/s', call.permits)
