@@ -40,6 +40,8 @@ export class Replay {
   readonly streams: ReadonlyMap<number, Stream>
   /** All changes, in log order. */
   readonly changes: readonly LoggedChange[]
+  /** The changes of ACLs that made a hidden node readable, in log order. */
+  readonly reopenings: { readonly zxid: bigint; readonly path: string }[] = []
   readonly #statements = new Map<string, ReadonlyMap<string, StatedNode>>()
   #attribution: Attribution | undefined
   readonly #expected = new Map<number, ReadResult>()
@@ -67,7 +69,10 @@ export class Replay {
     this.log = entries.map((entry) => {
       readUpTo(entry.zxid)
       const { zxid, timeMs, clockMs, pressure, request } = entry
+      const path = request.type === 'write' && request.operation.type === 'setAcl' ? request.operation.path : undefined
+      const wasHidden = path !== undefined && this.#isHidden(path)
       const effect = this.model.apply(request, { zxid, timeMs, clockMs, pressure } as never)
+      if (wasHidden && !this.#isHidden(path)) this.reopenings.push({ zxid, path })
       this.#noteChanges(zxid, effect.changes)
       return { entry, effect }
     })
@@ -104,6 +109,11 @@ export class Replay {
   changesAt(path: string, kind: 'data' | 'exists' | 'children', from: bigint, through: bigint): readonly PathChange[] {
     const changes = this.#changes.get(path) ?? []
     return changes.filter((change) => from <= change.zxid && change.zxid <= through && isHeard(kind, change))
+  }
+
+  #isHidden(path: string): boolean {
+    const { tree } = this.model
+    return tree.stat(path) !== undefined && !isAllowed(tree.acl(path), 'r', [])
   }
 
   #state(asked: Statement): void {

@@ -1,7 +1,8 @@
 /**
  * G5, for persistent watches: while the session stays on its member, the watch reports every later change once, in log
  * order, before the session observes any state at or after that change. If a snapshot replaced entries, the watch
- * reports a gap and the differences. It reports no other gap until its session ends.
+ * reports a gap and the differences. It also reports a gap if a node under one of its session's persistent watches
+ * becomes readable. It reports no other gap until its session ends.
  */
 import type { Call, Persistent } from '../history.ts'
 import type { Replay } from '../replay.ts'
@@ -18,11 +19,20 @@ export function persistentWatches(replay: Replay): void {
     const call = calls.get(watch.call)
     if (call === undefined) continue
     checkWatch(replay, watch, call, answers.get(call.stream) ?? [])
-    checkGaps(replay, watch, call, answers.get(call.stream) ?? [])
+    checkGaps(replay, watch, call, calls, answers.get(call.stream) ?? [])
   }
 }
 
-function checkGaps(replay: Replay, { gaps }: Persistent, call: Call, answers: Answers): void {
+const covers = ({ path, recursive }: Persistent, node: string): boolean =>
+  node === path || (recursive && node.startsWith(path === '/' ? path : `${path}/`))
+
+function checkGaps(
+  replay: Replay,
+  { gaps }: Persistent,
+  call: Call,
+  calls: ReadonlyMap<number, Call>,
+  answers: Answers,
+): void {
   const { reply } = call
   if (reply === undefined || reply.result.type === 'error') return
   const { life, ended = Number.POSITIVE_INFINITY } = replay.streams.get(call.stream) ?? {}
@@ -32,7 +42,16 @@ function checkGaps(replay: Replay, { gaps }: Persistent, call: Call, answers: An
     if (shown !== undefined && after > before && !gaps.some((gap) => gap > order))
       throw new Violation('G5', `the persistent watch of call ${call.id} reported no gap for a snapshot`, shown.order)
   }
-  const [first = ended] = gaps
+  const watches = replay.history.persistents.filter((one) => calls.get(one.call)?.stream === call.stream)
+  const reopenings = replay.reopenings.filter(
+    ({ zxid, path }) => zxid > reply.zxid && watches.some((one) => covers(one, path)),
+  )
+  // Each of those changes explains one gap, provided that the member had applied it by its next answer.
+  const isExplained = (gap: number, index: number): boolean => {
+    const [cause, next] = [reopenings[index], answers.find(({ order }) => order > gap)]
+    return cause !== undefined && (next === undefined || cause.zxid <= next.zxid)
+  }
+  const first = gaps.find((gap, index) => !isExplained(gap, index)) ?? ended
   if (first < Math.min(ended, snapshots[0]?.order ?? ended) && reply.isOvertaken !== true)
     throw new Violation('G5', `the persistent watch of call ${call.id} reported a gap without a cause`, first)
 }
