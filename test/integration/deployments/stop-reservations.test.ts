@@ -54,7 +54,7 @@ describe('a reservation of a stop', () => {
     await until('the answer is yes', async () => (await cli('can-stop m0 --reserve')).code === 0)
   })
 
-  it('is only a check under a leader of the previous release, and binds that release under a new leader', async () => {
+  it('binds both releases, whichever of them leads', async () => {
     const ports = await freePorts(3)
     peers = ports.map((port) => `ws://127.0.0.1:${port}`)
     const { joinEnsemble: joinOld } = await released(lastRelease)
@@ -65,7 +65,7 @@ describe('a reservation of a stop', () => {
       secret,
     })
     const joined = [
-      joinOld(optionsOf(0)),
+      joinOld({ ...optionsOf(0), storage: 'memory' }),
       ...[1, 2].map((index) => joinEnsemble({ ...optionsOf(index), storage: 'memory' })),
     ]
     const [old, b, c] = (await Promise.all(joined)) as [Coord, Coord, Coord]
@@ -82,7 +82,7 @@ describe('a reservation of a stop', () => {
     }
     await lead(old)
     await until('it is a yes', () => b.reserveStop())
-    await until('nothing is reserved', () => c.canStop())
+    assert.equal(await c.canStop(), false)
     await lead(c)
     await until('it is a yes', () => b.reserveStop())
     assert.equal(await old.canStop(), false)
