@@ -22,6 +22,9 @@ const unsent = new Set([
   'COORD_SESSION_MOVED',
 ])
 
+/** The no-op that is logged in place of a write that was cancelled or timed out before it was sent. */
+const placeholder = textOf({ type: 'check', path: '/', version: -1 })
+
 type Certainty = 'applied' | 'unknown' | 'unsent'
 
 /** Classifies a write by what its reply implies about its log entry. */
@@ -140,6 +143,8 @@ function match(entries: readonly Replayed[], writes: readonly Write[]): [Call, R
         const write = writes[index] as Write
         if (write.text === text && write.certainty !== 'unsent' && !longer.has(index + 1))
           longer.set(index + 1, { call: write.call, replayed, before: way })
+        // The write itself then has no entry.
+        if (text === placeholder && write.certainty !== 'applied' && !longer.has(index + 1)) longer.set(index + 1, way)
         if (write.certainty === 'applied') break
       }
     }
