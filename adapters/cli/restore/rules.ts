@@ -13,8 +13,10 @@ import type { NodeModeInfo } from '../../../lib/index.ts'
 import { hasRole } from '../../../lib/overviews/layouts.ts'
 import { fromJson } from '../../../lib/recipes/common/json.ts'
 import type { NodeTraits } from '../../../lib/recipes/common/layout.ts'
-import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
+import { holds, isEphemeralAt, nodesOf } from '../../../lib/recipes/common/node-reader.ts'
+import { below, isUniqueName, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
 import { jobsLayout } from '../../../lib/recipes/jobs/layout.ts'
+import { workersLayout } from '../../../lib/recipes/workers/layout.ts'
 import {
   type Between,
   type Comparison,
@@ -147,14 +149,19 @@ export class RestoreRules implements CopyRules {
     ])
     const traits = traitsOf(found, content?.data)
     if (hasRole('idCounter', target, traits) || hasRole('effect', target, traits)) return false
-    return found?.mode !== 'container' || !(await this.#hasWorkers(parentOf(target)))
+    return !(await this.#servesLiveWorkers(target, found))
   }
 
-  /** Whether `root` is a job queue or task list with a live worker, whose assignments are persistent nodes. */
-  async #hasWorkers(root: string): Promise<boolean> {
-    const { to } = this.#options
-    const folders = await Promise.all(['workers', 'inbox'].map((name) => to.exists(below(root, name))))
-    return folders.every((stat) => stat !== undefined && stat.numChildren > 0)
+  /**
+   * Whether a node is an inbox or a folder of a job queue or task list with a live worker, whose assignments are
+   * persistent nodes. Only the target can show this, because the backup may have no trace of the recipe.
+   */
+  async #servesLiveWorkers(target: string, found: NodeModeInfo | undefined): Promise<boolean> {
+    const [parent, name] = [parentOf(target), nameOf(target)]
+    const isInbox = nameOf(parent) === 'inbox' && isUniqueName(name)
+    if (!isInbox && found?.mode !== 'container' && !workersLayout.root.ownNames.includes(name)) return false
+    const workers = below(isInbox ? parentOf(parent) : parent, 'workers')
+    return holds(nodesOf(this.#options.to.recipeContext()), workers, { isName: isUniqueName, isNode: isEphemeralAt })
   }
 
   counterOf(path: string, children: readonly string[]): SequenceCounter {

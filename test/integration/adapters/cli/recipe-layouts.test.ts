@@ -248,6 +248,72 @@ describe('the layouts of recipes', () => {
     assert.deepEqual((await coord.getChildren('/ann')).children.sort(), ['inbox', 'tasks'], said.text)
   })
 
+  async function restoreWithDelete(coord: Json): Promise<void> {
+    const said = await runCli(['import', folder.at('backup'), '/', '--delete'], { COORD_PEERS: coord.member.address })
+    assert.equal(said.code, 0, said.text)
+  }
+
+  for (const emptied of ['inbox', 'failed'])
+    it(`let --delete empty an application's inbox, if its tasks and ${emptied} resembled an idle task list`, async () => {
+      await using coord = await start()
+      const paths = [`/ann/${emptied}/1`, '/ann/tasks/1']
+      await plant(...paths)(coord)
+      for (const path of paths) await coord.delete(path)
+      await coord.exportSnapshot(folder.at('backup'))
+      await plant('/ann/inbox/2/body', `/ann/inbox/${hex}`)(coord)
+      await restoreWithDelete(coord)
+      assert.equal(await coord.getAllChildrenNumber('/ann'), 2)
+    })
+
+  const running =
+    (add: Arrange): Arrange =>
+    async (coord) => {
+      let hasStarted = false
+      await coord.workers('/x').work((task, run) => {
+        hasStarted = true
+        return untilAborted(task, run)
+      })
+      await add(coord)
+      await until('the task runs', () => hasStarted)
+    }
+  const runTask = running((coord) => coord.workers('/x').submit(1))
+
+  /** The state at the time of the backup, and the workers that have started since. */
+  const laterWorkers: Record<string, readonly [before: Arrange, since: Arrange]> = {
+    "only a former worker's inbox": [
+      async (coord) => {
+        await coord.create('/x')
+        await coord.create('/x/inbox', undefined, { mode: 'container' })
+        await coord.create(`/x/inbox/${hex}`)
+      },
+      runTask,
+    ],
+    'no task list, whose folders have their own ACL': [
+      plant('/app'),
+      async (coord) => {
+        await runTask(coord)
+        for (const name of ['tasks', 'inbox', 'workers']) await coord.setAcl(`/x/${name}`, acl)
+      },
+    ],
+    'no partitions': [plant('/app'), running((coord) => coord.workers('/x').partition({ a: 1 }))],
+  }
+
+  for (const [title, [before, since]] of Object.entries(laterWorkers))
+    it(`let --delete keep the nodes of live workers if the backup has ${title}`, async () => {
+      await using coord = await start()
+      await before(coord)
+      await coord.exportSnapshot(folder.at('backup'))
+      await since(coord)
+      const nodes = async (): Promise<unknown[]> => {
+        const [worker] = (await coord.getChildren('/x/workers')).children
+        const parents = ['/x', '/x/tasks', `/x/inbox/${worker}`]
+        return [worker, ...(await Promise.all(parents.map(async (path) => (await coord.getChildren(path)).children)))]
+      }
+      const expected = await nodes()
+      await restoreWithDelete(coord)
+      assert.deepEqual(await nodes(), expected)
+    })
+
   it('recognize a drained queue whose folders are persistent, as those of 0.1.0 are', async () => {
     await using coord = await start()
     for (const path of ['/x/items', '/x/taken']) await coord.create(path, undefined, { parents: true })
