@@ -49,7 +49,8 @@ export async function retryInTransaction(target: JobTarget): Promise<JobCommandR
       ],
       { ifHeld: { path, token: found.stat.czxid }, signal },
     )
-    return { outcome: 'applied', czxid: stat.czxid }
+    // Before ZooKeeper 3.8.2, the stat has zeros if the job has already ended. Its earlier czxid identifies it too.
+    return { outcome: 'applied', czxid: stat.czxid || (target.czxid ?? 0n) }
   } catch (error) {
     if (hasCode(error, 'COORD_NODE_EXISTS')) return { outcome: 'exists', czxid: 0n }
     // Another process has retried, cancelled or set aside the dead letter since it was read, or the server has

@@ -78,4 +78,20 @@ describe('jobs over a connection to ZooKeeper that loses or delays a reply', () 
       await runs[0]
       assert.equal((await stored())?.value, 'page 3')
     })
+
+  it('find the result of a retry that has ended before its reply arrives', async () => {
+    let runs = 0
+    await using worker = await coord
+      .jobs('feeds')
+      .work(() => (++runs === 1 ? assert.fail('down') : 'read'), { attempts: 1 })
+    worker.on('failed', () => {})
+    const job = await client.jobs('feeds').submit('page 1', { id: 'ann' })
+    await assert.rejects(job.result(), { code: 'COORD_JOB_FAILED' })
+    void atNextWrite('hold', 'replies')
+    const retried = job.retry()
+    await until('the retry has ended', async () => (await stored())?.state === 'done')
+    link.set('forward')
+    await retried
+    assert.equal(await job.result(), 'read')
+  })
 })
