@@ -2,14 +2,9 @@
 
 import type { RecipeContext, RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { Limiter } from '../../../lib/api/waiting/limiter.ts'
-import { hasCode, throwAfterEffect } from '../../../lib/base/errors.ts'
+import { hasCode, ignoring } from '../../../lib/base/errors.ts'
 import { jobsMax } from '../../../lib/core/jobs/records/limit-records.ts'
-import {
-  type Handover,
-  isLateHandover,
-  splitHandover,
-  type Unchecked,
-} from '../../../lib/core/jobs/records/step-records.ts'
+import { isLateHandover, splitHandover } from '../../../lib/core/jobs/records/step-records.ts'
 import { findNow, readNode } from '../../../lib/recipes/common/nodes.ts'
 import { childCount, createIn, ensureParent } from '../../../lib/recipes/common/parents.ts'
 import { below, nameOf, parentOf } from '../../../lib/recipes/common/paths.ts'
@@ -82,7 +77,16 @@ async function submitIn(
   const path = below(tasks, name)
   const taken = below(takenPath, name)
   const { job: data, handover } = splitHandover(sent)
-  if (handover?.isOwn === true) return replaceOwn(session, path, data, handover, signal)
+  while (handover?.isOwn === true) {
+    await session.sync(path, { signal })
+    const found = await readNode(session, path, { signal })
+    if (found === undefined || isLateHandover(handover, found, data)) return { czxid: 0n, outcome: 'lost' }
+    const { czxid, version } = found.stat
+    const written = await session
+      .multi([{ type: 'setData', path, data, version }], { ifHeld: { path, token: czxid }, signal })
+      .catch(ignoring('COORD_BAD_VERSION', 'COORD_LOCK_LOST'))
+    if (written !== undefined) return { czxid, outcome: 'replaced' }
+  }
   for (;;) {
     try {
       if (keptMs === 0) {
@@ -111,32 +115,5 @@ async function submitIn(
     const other = await findNow(session, () => session.exists(path, { signal }), signal)
     // If the existing job has just ended and its name is not reserved, the loop retries the creation.
     if (other !== undefined || keptMs > 0) return { czxid: other?.czxid ?? 0n, outcome: 'known' }
-  }
-}
-
-/**
- * Writes a job's own replacement, and repeats it after a lost connection. The run must learn the outcome, or it would
- * take this replacement for another caller's, and drop its next one.
- */
-async function replaceOwn(
-  session: RecipeSession,
-  path: string,
-  data: Uint8Array,
-  handover: Unchecked<Handover>,
-  signal: AbortSignal | undefined,
-): Promise<Submitted> {
-  for (;;) {
-    await session.sync(path, { signal })
-    const found = await readNode(session, path, { signal })
-    if (found === undefined || isLateHandover(handover, found, data)) return { czxid: 0n, outcome: 'lost' }
-    const { czxid, version } = found.stat
-    try {
-      await session.multi([{ type: 'setData', path, data, version }], { ifHeld: { path, token: czxid }, signal })
-      return { czxid, outcome: 'replaced' }
-    } catch (error) {
-      if (hasCode(error, 'COORD_CONNECTION_LOSS'))
-        return replaceOwn(session, path, data, handover, signal).catch(throwAfterEffect)
-      if (!hasCode(error, 'COORD_BAD_VERSION', 'COORD_LOCK_LOST')) throw error
-    }
   }
 }

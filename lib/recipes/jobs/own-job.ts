@@ -4,7 +4,7 @@
  * is not awaited cannot mistake that outcome for a cancellation.
  */
 import type { RecipeContext } from '../../api/recipe-context.ts'
-import { ignoring } from '../../base/errors.ts'
+import { CoordError, ignoring } from '../../base/errors.ts'
 import { keyIn, withHandover } from '../../core/jobs/records/step-records.ts'
 import { readNode } from '../common/nodes.ts'
 import { below, nameOf, parentOf } from '../common/paths.ts'
@@ -42,6 +42,12 @@ interface Run {
   stop(): void
 }
 
+/**
+ * The keys that the job may have, oldest first. There are several after calls whose outcome is unknown. Undefined stands
+ * for the run's own cancellation.
+ */
+type Keys = readonly (string | undefined)[]
+
 export class OwnJob {
   /** The absolute path of the job's node. */
   readonly path: string
@@ -49,8 +55,8 @@ export class OwnJob {
   steps: Steps | undefined
   readonly #owner: object
   readonly #run: Run
-  /** Resolves with the job's key after the run's calls so far, or with undefined if the run has cancelled it. */
-  #key: Promise<string | undefined> | undefined
+  /** Resolves after the run's calls so far. */
+  #keys: Promise<Keys> | undefined
 
   constructor(context: RecipeContext, path: string, run: Run) {
     this.path = path
@@ -60,25 +66,33 @@ export class OwnJob {
 
   /** Resolves once the run's calls so far have settled, and never rejects. Undefined if it has made none. */
   get settled(): Promise<unknown> | undefined {
-    return this.#key
+    return this.#keys
   }
 
   /** Notes the run's own `cancel()`. If that removes the job, the run may submit it again. */
   noteCancellation(isRemoved: Promise<boolean>): void {
-    const before = this.#key ?? this.#run.key
-    this.#key = isRemoved.catch(() => false).then((isGone) => (isGone ? undefined : before))
+    const before = this.#keys ?? [this.#run.key]
+    this.#keys = isRemoved.then(
+      (isGone) => (isGone ? [undefined] : before),
+      (error) => keysAfterError(before, undefined, error),
+    )
   }
 
   /** Sends a replacement after the run's earlier calls. A late one ends a run with steps, and rejects. */
   async replace(replacement: Replacement, origin: Origin): Promise<Submitted> {
     const { steps } = this
     const read = steps?.beginReplacement(origin) ?? []
-    const send = (key: string | undefined): Promise<Submitted | undefined> => this.#send(replacement, key, read, origin)
-    const before = this.#key ?? this.#run.key
-    const sent = typeof before === 'string' ? send(before) : before.then(send)
-    const keyAfter = (submitted: Submitted | undefined) =>
-      submitted?.outcome === 'replaced' || submitted?.outcome === 'new' ? keyIn(replacement.data) : before
-    this.#key = sent.then(keyAfter, () => before)
+    const send = async ([key, ...later]: Keys): Promise<Submitted | undefined> => {
+      const submitted = await this.#send(replacement, key, read, origin)
+      return submitted?.outcome === 'lost' && later.length > 0 ? send(later) : submitted
+    }
+    const before = this.#keys ?? [this.#run.key]
+    const sent = before instanceof Promise ? before.then(send) : send(before)
+    this.#keys = sent.then(
+      (submitted) =>
+        submitted?.outcome === 'replaced' || submitted?.outcome === 'new' ? [keyIn(replacement.data)] : before,
+      (error) => keysAfterError(before, keyIn(replacement.data), error),
+    )
     let submitted: Submitted | undefined
     try {
       submitted = await sent
@@ -118,6 +132,10 @@ export class OwnJob {
     )
     return inbox !== undefined || keyIn(job?.data) === key
   }
+}
+
+async function keysAfterError(before: Keys | Promise<Keys>, key: string | undefined, error: unknown): Promise<Keys> {
+  return error instanceof CoordError && error.notApplied ? before : [...(await before), key]
 }
 
 function readNow({ context, signal }: Replacement, path: string): ReturnType<typeof readNode> {

@@ -88,6 +88,34 @@ for (const [backend, queuesOf] of Object.entries(backends))
         assert.deepEqual(values, ['first', 'last'])
       })
 
+    const abortedCalls: Record<string, (jobs: Jobs<unknown>, signal: AbortSignal) => Promise<unknown>> = {
+      replacement: (jobs, signal) => jobs.submit('early', { ...next, signal }),
+      cancellation: (jobs, signal) => jobs.job('x').cancel({ signal }),
+    }
+    for (const [title, call] of Object.entries(abortedCalls))
+      for (const isCancelled of title === 'replacement' ? [false, true] : [false])
+        test(`${isCancelled ? 'undoes no cancellation' : 'takes effect'} after an aborted ${title}`, async (ensemble) => {
+          using _ = collectWarnings()
+          const [jobs, web] = queuesOf(ensemble)
+          let values: unknown[] = []
+          let abortMs = 0
+          const work = async (value: unknown) => {
+            if (values.push(value) > 1) return
+            const stop = new AbortController()
+            await Promise.allSettled([call(jobs, stop.signal), ensemble.sleep(abortMs).then(() => stop.abort())])
+            await ensemble.sleep(100)
+            if (isCancelled) await outbox(() => web.job('x').cancel())
+            await jobs.submit('last', next)
+          }
+          await ensemble.until(jobs.work(work))
+          for (; abortMs < 10; abortMs += 1) {
+            values = []
+            await ensemble.until(web.submit('first', { id: 'x' }))
+            await ensemble.advance(8000)
+            assert.deepEqual(values, isCancelled ? ['first'] : ['first', 'last'], `after ${abortMs} ms`)
+          }
+        })
+
     test('takes effect after its last attempt has timed out', async (ensemble) => {
       using _ = collectWarnings()
       const [jobs] = queuesOf(ensemble)

@@ -79,6 +79,28 @@ describe('jobs over a connection to ZooKeeper that loses or delays a reply', () 
       assert.equal((await stored())?.value, 'page 3')
     })
 
+  it('let a job submit itself again, although its own cancellation loses its reply', async () => {
+    const feeds = client.jobs<string>('feeds')
+    const cancel = () => feeds.job('ann').cancel()
+    const cutOff = async () => {
+      await atNextWrite('discard', 'replies')
+      await until('it is applied', async () => (await stored())?.value !== 'page 1')
+      link.reset()
+    }
+    // Without this folder, the first transaction would fail and be repeated.
+    await coord.create('/jobs/feeds/ended', undefined, { parents: true })
+    await feeds.submit('page 1', { id: 'ann' })
+    const restart = async () => {
+      await Promise.all([cutOff(), cancel().catch(cancel)])
+      await feeds.submit('page 2', { id: 'ann', replace: true, delayMs: 3_600_000 })
+    }
+    const runs: Promise<void>[] = []
+    await using _worker = await feeds.work(() => runs[runs.push(restart()) - 1])
+    await until('the job runs', () => runs.length > 0)
+    await runs[0]
+    assert.equal((await stored())?.value, 'page 2')
+  })
+
   it('find the result of a retry that has ended before its reply arrives', async () => {
     let runs = 0
     await using worker = await coord
