@@ -5,12 +5,13 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { animationOf, type ShownLine } from './animation.ts'
 
 const program = 'mailer.mjs'
+/** Stands in for the home directory, so that the demo leaves nothing behind. */
 const directory = join(import.meta.dirname, 'coord')
 /** The timeout of one step. A step normally takes a second; the margin is for busy machines. */
 const timeoutMs = 60_000
@@ -65,6 +66,7 @@ async function end(child: ChildProcess): Promise<void> {
 }
 
 try {
+  mkdirSync(directory, { recursive: true })
   const first = await start()
   await line(`${first} is sending emails`)
   const second = await start()

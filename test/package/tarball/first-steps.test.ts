@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   ended,
@@ -74,4 +74,12 @@ describe("the README's quick start programs", () => {
       })
     }
   }
+
+  it('run in the take-over demo', async () => {
+    cpSync('examples/take-over', join(installed, 'take-over'), { recursive: true })
+    const { code, output } = await ended(
+      spawn(process.execPath, ['--import', 'tsx', join(installed, 'take-over/run.ts')]),
+    )
+    assert.equal(code, 0, output)
+  })
 })
