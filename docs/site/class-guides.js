@@ -26,6 +26,7 @@ export const classGuides = new Map([
   ['Topic', ['guides/topics.md', '.topic(']],
   ['Queue', ['guides/queues.md', '.queue(']],
   ['Workers', ['guides/workers.md', '.workers(']],
+  ['Entities', ['guides/entities.md', '.entities(']],
   ['Cache', ['guides/configuration.md', '.cache(']],
   ['TreeCache', ['guides/configuration.md', '.treeCache(']],
   ['Services', ['guides/service-discovery.md', '.services']],
