@@ -115,7 +115,8 @@ steps_of() {
       simulated env SEEDS=100 npm run test:simulation -- --esm --jobs 1 simulation/lease/ simulation/archive/ simulation/fuzz/
       simulated env SEEDS=30 npm run test:simulation -- --esm --jobs 1 simulation/entities/
       simulated env SEEDS=4 npm run test:simulation -- --esm --jobs 1 simulation/session-order/
-      simulated env SEEDS=300 npm run test:simulation -- --esm simulation/walk/
+      simulated env SEEDS=100 npm run test:simulation -- --esm budget-walk
+      simulated env SEEDS=300 npm run test:simulation -- --esm simulation/walk/ --skip budget-walk
       simulated $in_process --jobs 1 --seeded
       ;;
     sim-exhaustive)
