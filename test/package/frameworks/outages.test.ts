@@ -76,6 +76,8 @@ describe('an example that serves requests', () => {
       ...['HOST', 'COORD_HOST', 'POD_IP'].map((name) => [name, '127.0.0.1']),
       ...['PEERS', 'COORD_PEERS'].map((name) => [name, voter.member.address]),
       ...['NAME', 'HOSTNAME', 'COORD_SECRET', 'COORD_DIR'].map((name) => [name, 'orders']),
+      // The test member uses no lease or archive, so nothing connects to this database.
+      ['DATABASE_URL', 'postgres://127.0.0.1/unused'],
     ])
     const program = await bundle(file, edit)
     const child = spawn(process.execPath, [program, 'orders'], { cwd: dirname(program), env, detached: true })
