@@ -82,8 +82,13 @@ const commands = {
   },
   async deleteMany(): Promise<number> {
     await coord.create('/many')
-    for (let next = 0; next < 300_000; )
-      await coord.multi(Array.from({ length: 500 }, () => ({ type: 'create', path: `/many/node-${next++}` }) as const))
+    let next = 0
+    const create = () => ({ type: 'create', path: `/many/node-${next++}` }) as const
+    const fillBudget = async (): Promise<never> => {
+      for (;;) await coord.multi(Array.from({ length: 500 }, create))
+    }
+    await assert.rejects(fillBudget, { code: 'COORD_QUOTA_EXCEEDED' })
+    assert.ok(next > 280_000, `the budget has room for only ${next} znodes`)
     await coord.delete('/many', { recursive: true })
     return coord.measurements.read().znodes
   },
