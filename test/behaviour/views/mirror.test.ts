@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import { Mirror } from '../../../lib/recipes/common/mirror.ts'
 import { createTestEnsemble } from '../modes/mode.ts'
 import { onCall } from '../recipes/fixture.ts'
+import { withoutCarriedData } from './reading-views.ts'
 
 /** More than half of a session's limit on outstanding calls. */
 const keys = 33_000
 
 describe('a local mirror of a subtree @slow', () => {
   it('rereads only the changed nodes of a large tree, and removes its watches with one call', async () => {
+    using _ = withoutCarriedData()
     await using ensemble = await createTestEnsemble({ size: 1, valueEncoding: 'utf8' })
     const [a] = ensemble.coords
     await a.create('/config')

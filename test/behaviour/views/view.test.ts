@@ -7,6 +7,7 @@ import { createTestEnsemble } from '../modes/mode.ts'
 import { viewCases } from '../recipes/cases/views.ts'
 import { observed } from '../recipes/fixture.ts'
 import { openVirtualStage } from '../recipes/virtual-stage.ts'
+import { withoutCarriedData } from './reading-views.ts'
 
 viewCases(openVirtualStage)
 
@@ -60,6 +61,7 @@ describe('a local cache that is kept up to date by watches', () => {
   }
 
   it('applies a transaction atomically even if the transaction commits during a refresh', async () => {
+    using _ = withoutCarriedData()
     await using ensemble = await open()
     const [a, b] = ensemble.coords
     const tree = await ensemble.until(a.treeCache<number>('/config'))
@@ -77,6 +79,7 @@ describe('a local cache that is kept up to date by watches', () => {
   })
 
   it("is marked stale instead of blocking the client's writes indefinitely when a refresh stalls", async () => {
+    using _ = withoutCarriedData()
     await using ensemble = await open()
     const [a] = ensemble.coords
     await ensemble.until(a.create('/limit', 1))
@@ -99,6 +102,7 @@ describe('a local cache that is kept up to date by watches', () => {
 
   for (const trouble of ['is closed', 'loses its session'] as const) {
     it(`unblocks writes that are waiting for its refresh when it ${trouble}`, async () => {
+      using _ = withoutCarriedData()
       await using ensemble = await open()
       const [a] = ensemble.coords
       await ensemble.until(a.create('/app/limit', 1, { parents: true }))
