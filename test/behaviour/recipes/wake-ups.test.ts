@@ -5,15 +5,21 @@ import type { RecipeSession } from '../../../lib/api/recipe-context.ts'
 import { Semaphore } from '../../../lib/recipes/locks/semaphore.ts'
 import { SynchronousQueue } from '../../../lib/recipes/queues/synchronous-queue.ts'
 import { withoutCommands } from '../../support/without-commands.ts'
-import { joinEnsemble } from '../modes/mode.ts'
+import { createTestEnsemble, joinEnsemble } from '../modes/mode.ts'
 
 describe('a blocked waiter', () => {
   it('is woken after losing the race for a semaphore lease, once the winner releases the lease', async () => {
     using _ = withoutCommands()
-    await using coord = await joinEnsemble()
-    const other = await coord.openSession()
+    await using ensemble = await createTestEnsemble({ size: 1 })
+    const [coord] = ensemble.coords
+    const other = await ensemble.until(coord.openSession())
     const host = coord.recipeContext()
-    await (await coord.semaphore('/s', 1).acquire()).release()
+    await ensemble.until(
+      coord
+        .semaphore('/s', 1)
+        .acquire()
+        .then((lease) => lease.release()),
+    )
     let rival: string | undefined
     // A rival's `tryAcquire` runs between this waiter's capacity check and the creation of its lease.
     const session = new Proxy(host.session, {
@@ -37,10 +43,10 @@ describe('a blocked waiter', () => {
       state: { get: () => host.state },
     }) as typeof host
     const waiting = new Semaphore(meddled, '/s', 1).acquire()
-    while (rival === undefined || rival === '') await coord.sync()
-    for (let round = 0; round < 5; round += 1) await coord.sync()
-    await other.delete(rival)
-    const lease = await waiting
+    await ensemble.advance(100)
+    assert.ok(rival, 'the rival has its lease')
+    await ensemble.until(other.delete(rival))
+    const lease = await ensemble.until(waiting)
     assert.equal(lease.held, true)
   })
 
