@@ -27,7 +27,7 @@ import type { Scenario } from './scenario.ts'
 import { forSeeds } from './scenario.ts'
 
 const isRising = ({ leader }: CoreWorld): boolean =>
-  leader?.peer?.zab.configurations.pending?.configuration.features === 12
+  leader?.peer?.zab.configurations.pending?.configuration.features === featureLevel
 
 export const configuration: readonly Scenario[] = [
   {
