@@ -14,12 +14,7 @@ describe('a blocked waiter', () => {
     const [coord] = ensemble.coords
     const other = await ensemble.until(coord.openSession())
     const host = coord.recipeContext()
-    await ensemble.until(
-      coord
-        .semaphore('/s', 1)
-        .acquire()
-        .then((lease) => lease.release()),
-    )
+    const first = await ensemble.until(coord.semaphore('/s', 1).acquire())
     let rival: string | undefined
     // A rival's `tryAcquire` runs between this waiter's capacity check and the creation of its lease.
     const session = new Proxy(host.session, {
@@ -29,7 +24,7 @@ describe('a blocked waiter', () => {
         if (name !== 'exists' && name !== 'getChildren') return value.bind(target) as unknown
         return async (path: string, ...rest: readonly unknown[]): Promise<unknown> => {
           const result: unknown = await value.call(target, path, ...rest)
-          if (path.endsWith('/leases') && rival === undefined) {
+          if (path.endsWith('/leases') && !first.held && rival === undefined) {
             rival = ''
             const name = `${'ab'.repeat(16)}-`
             rival = await other.create(`/s/leases/${name}`, undefined, { mode: 'ephemeral-sequential' })
@@ -43,6 +38,8 @@ describe('a blocked waiter', () => {
       state: { get: () => host.state },
     }) as typeof host
     const waiting = new Semaphore(meddled, '/s', 1).acquire()
+    await ensemble.advance(100)
+    await ensemble.until(first.release())
     await ensemble.advance(100)
     assert.ok(rival, 'the rival has its lease')
     await ensemble.until(other.delete(rival))
