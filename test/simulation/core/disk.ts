@@ -82,6 +82,10 @@ export class DiskImage {
       if (truncateAfter < (this.snapshot?.zxid ?? zxidZero)) {
         throw new Violation('CommittedLogDurability', 'the log is cut below the checkpoint')
       }
+      // A crash after such a write would leave a store that looks like an old copy (`isBehind`).
+      if (this.epochs.accepted <= this.epochs.current) {
+        throw new Violation('Marks', 'the log is cut before a later epoch has been accepted')
+      }
       this.#keep((end) => end <= truncateAfter)
       if (this.lastZxid !== truncateAfter) throw new Violation('Disk', 'the log is cut where no batch ends')
     }
