@@ -58,6 +58,17 @@ describe('jobs over a connection to ZooKeeper that loses or delays a reply', () 
 
   const stored = () => coord.jobs('feeds').job('ann').status()
 
+  /** Submits the job `ann`, and runs `fn` as its function. Resolves with the value that the job has afterwards. */
+  async function valueAfterRun(fn: () => Promise<void>): Promise<unknown> {
+    const feeds = client.jobs('feeds')
+    await feeds.submit('page 1', { id: 'ann' })
+    const runs: Promise<void>[] = []
+    await using _worker = await feeds.work(() => runs[runs.push(fn()) - 1])
+    await until('the job runs', () => runs.length > 0)
+    await runs[0]
+    return (await stored())?.value
+  }
+
   for (const lost of ['requests', 'replies'] as const)
     it(`let a job replace itself twice, although the first call loses its ${lost}`, async () => {
       const feeds = client.jobs<string>('feeds')
@@ -67,16 +78,11 @@ describe('jobs over a connection to ZooKeeper that loses or delays a reply', () 
         if (lost === 'replies') await until('it is applied', async () => (await stored())?.value === 'page 2')
         link.reset()
       }
-      await feeds.submit('page 1', { id: 'ann' })
       const saveTwice = async () => {
         await Promise.all([cutOff(), replace('page 2').catch(() => replace('page 2'))])
         await replace('page 3')
       }
-      const runs: Promise<void>[] = []
-      await using _worker = await feeds.work(() => runs[runs.push(saveTwice()) - 1])
-      await until('the job runs', () => runs.length > 0)
-      await runs[0]
-      assert.equal((await stored())?.value, 'page 3')
+      assert.equal(await valueAfterRun(saveTwice), 'page 3')
     })
 
   it('let a job submit itself again, although its own cancellation loses its reply', async () => {
@@ -89,16 +95,11 @@ describe('jobs over a connection to ZooKeeper that loses or delays a reply', () 
     }
     // Without this folder, the first transaction would fail and be repeated.
     await coord.create('/jobs/feeds/ended', undefined, { parents: true })
-    await feeds.submit('page 1', { id: 'ann' })
     const restart = async () => {
       await Promise.all([cutOff(), cancel().catch(cancel)])
       await feeds.submit('page 2', { id: 'ann', replace: true, delayMs: 3_600_000 })
     }
-    const runs: Promise<void>[] = []
-    await using _worker = await feeds.work(() => runs[runs.push(restart()) - 1])
-    await until('the job runs', () => runs.length > 0)
-    await runs[0]
-    assert.equal((await stored())?.value, 'page 2')
+    assert.equal(await valueAfterRun(restart), 'page 2')
   })
 
   it('find the result of a retry that has ended before its reply arrives', async () => {
