@@ -23,4 +23,16 @@ describe('a reference-counted cache entry', () => {
     assert.equal(visit(shared, '/1'), values[1])
     assert.notEqual(visit(shared, '/0'), values[0])
   })
+
+  it('is discarded by a later release once it is no longer worth keeping', () => {
+    const expired = new Set<object>()
+    const shared = new Shared<object, object>((value) => !expired.has(value))
+    const values = ['/0', '/1', '/2'].map((path) => visit(shared, path))
+    for (const value of values.slice(0, 2)) expired.add(value)
+    visit(shared, '/later')
+    assert.deepEqual(
+      ['/0', '/1', '/2'].map((path) => shared.find(owner, path) !== undefined),
+      [false, false, true],
+    )
+  })
 })
