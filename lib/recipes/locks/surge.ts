@@ -14,7 +14,7 @@
  */
 import type { RecipeContext } from '../../api/recipe-context.ts'
 import { isImmediate } from '../../api/waiting/wait-options.ts'
-import type { Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
 import { abortError, onAbort } from '../../system/aborts.ts'
 import { limitsOf } from '../../system/bounded-waits.ts'
 import { childCount, listChildren } from '../common/parents.ts'
@@ -61,6 +61,7 @@ interface Caller {
 
 /** The recent give-ups of one session in one wait queue, and its callers that wait outside. */
 class Admission {
+  readonly #clock: Clock
   #pressure = 0
   #gaveUpAt = Number.NEGATIVE_INFINITY
   #abortedAt = Number.NEGATIVE_INFINITY
@@ -81,6 +82,15 @@ class Admission {
   /** When the queue's length may be read again. It is infinite during a read. */
   #readAt = 0
   #timer: Timer | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Whether a give-up is still remembered, or a caller of a surge has not ended. */
+  get isWorthKeeping(): boolean {
+    return this.#clock.now() < this.#gaveUpAt + surgeMs || this.#outside.size > 0 || this.#admittedCount > 0
+  }
 
   /** Notes a new call. Returns a caller if it must wait for its admission. */
   arrive(context: RecipeContext, queue: AdmittingQueue, signal: AbortSignal | undefined): Caller | undefined {
@@ -252,7 +262,7 @@ async function countWaiters(
 }
 
 /** By session and path. An entry is created when a caller first gives up. */
-const admissions = new Shared<object, Admission>(() => true)
+const admissions = new Shared<object, Admission>(({ isWorthKeeping }) => isWorthKeeping)
 
 export const isInSurge = ({ session, clock }: RecipeContext, path: string): boolean =>
   admissions.find(session.identity, path)?.isSurge(clock.now()) === true
@@ -280,7 +290,7 @@ async function waitWithLimit<T>(
   wait: () => Promise<T>,
 ): Promise<T> {
   const since = clock.now()
-  let admission = admissions.find(identity, path)
+  const admission = admissions.find(identity, path)
   let isServed = false
   try {
     if (caller !== undefined) await admission?.admitted(caller, signal)
@@ -290,11 +300,10 @@ async function waitWithLimit<T>(
     return result
   } catch (error) {
     if (signal.aborted) {
-      const { value, leave } = admissions.enter(identity, path, () => new Admission())
-      leave()
-      admission ??= value
+      const { value, leave } = admissions.enter(identity, path, () => new Admission(clock))
       const [now, wasInside] = [clock.now(), caller === undefined || caller.admittedAt !== undefined]
-      admission.noteGiveUp(now, now - since, limitsOf(signal).signal?.aborted === true, wasInside)
+      value.noteGiveUp(now, now - since, limitsOf(signal).signal?.aborted === true, wasInside)
+      leave()
     }
     throw error
   } finally {

@@ -71,6 +71,28 @@ async function findGrowth(round: () => Promise<Map<string, number>>): Promise<st
     .map(([name]) => name)
 }
 
+async function assertNoGrowth(chosen: Record<string, Cycle>): Promise<void> {
+  const timing = { pingIntervalMs: 10_000, syncLimitMs: 40_000 }
+  await using ensemble = await createTestEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 600_000, timing })
+  const coord = ensemble.coords.find(({ member }) => member.role === 'follower') as Coord
+  fillWorkersMetrics(coord)
+  const cases = Object.entries({ control, ...chosen }).map(([name, cycle]) => new Case(coord, name, cycle))
+  for (const { number } of cases) await ensemble.until(coord.create(`/case${number}`))
+  const growing = await findGrowth(async () => {
+    for (const each of cases) await ensemble.until(each.run(perRound))
+    await ensemble.advance(15 * 60_000)
+    // Push the cycles out of the log's tail and the change window, which are bounded in bytes.
+    for (let write = 0; write < 18; write++) await ensemble.until(coord.setData('/', 'x'.repeat(1_000_000)))
+    const counts = await countNames(cases.filter(({ name }) => !(name in bounded)))
+    for (const { name, client } of cases)
+      counts.set(`znodes of ${name}`, await ensemble.until(client.getAllChildrenNumber('/')))
+    return counts
+      .set('watches', coord.measurements.read().watches)
+      .set('listeners', getEventListeners(signal, 'abort').length)
+  })
+  assert.deepEqual(growing, ['control'])
+}
+
 describe('names that stay in memory', () => {
   before(() => setWarningHandler(() => {}))
   after(() => {
@@ -78,27 +100,16 @@ describe('names that stay in memory', () => {
     request.disable()
   })
 
-  it('do not accumulate in ordinary use, and neither do znodes, watches or listeners', async () => {
-    const timing = { pingIntervalMs: 10_000, syncLimitMs: 40_000 }
-    await using ensemble = await createTestEnsemble({ valueEncoding: 'json', sessionTimeoutMs: 600_000, timing })
-    const coord = ensemble.coords.find(({ member }) => member.role === 'follower') as Coord
-    fillWorkersMetrics(coord)
-    const cases = Object.entries({ control, ...cycles }).map(([name, cycle]) => new Case(coord, name, cycle))
-    for (const { number } of cases) await ensemble.until(coord.create(`/case${number}`))
-    const growing = await findGrowth(async () => {
-      for (const each of cases) await ensemble.until(each.run(perRound))
-      await ensemble.advance(15 * 60_000)
-      // Push the cycles out of the log's tail and the change window, which are bounded in bytes.
-      for (let write = 0; write < 18; write++) await ensemble.until(coord.setData('/', 'x'.repeat(1_000_000)))
-      const counts = await countNames(cases.filter(({ name }) => !(name in bounded)))
-      for (const { name, client } of cases)
-        counts.set(`znodes of ${name}`, await ensemble.until(client.getAllChildrenNumber('/')))
-      return counts
-        .set('watches', coord.measurements.read().watches)
-        .set('listeners', getEventListeners(signal, 'abort').length)
-    })
-    assert.deepEqual(growing, ['control'])
-  })
+  it('do not accumulate in ordinary use, and neither do znodes, watches or listeners', () => assertNoGrowth(cycles))
+
+  it('@sample do not accumulate in the state that a path keeps briefly after a result or a timeout', () =>
+    assertNoGrowth({
+      result: cycles['jobs, unique queue'] as Cycle,
+      timeout: async (client, id) => {
+        await using _lock = await client.lock(`/${id}`)
+        await assert.rejects(client.lock(`/${id}`, { timeoutMs: 100 }), { code: 'COORD_TIMEOUT' })
+      },
+    }))
 
   // Only before Node.js 24 does a settled promise keep its async context.
   it('@sample do not accumulate in the async contexts of a full semaphore’s past callers', async () => {
