@@ -42,11 +42,14 @@ interface Run {
   stop(): void
 }
 
+/** A job's key. Undefined stands for the run's own cancellation, and null for a cancellation whose outcome is unknown. */
+type Key = string | undefined | null
+
 /**
- * The keys that the job may have, oldest first. There are several after calls whose outcome is unknown. Undefined stands
- * for the run's own cancellation.
+ * The keys that the job may have, oldest first. There are several after calls whose outcome is unknown, and a key can be
+ * dropped only once the job is known not to have it.
  */
-type Keys = readonly (string | undefined)[]
+type Keys = readonly Key[]
 
 export class OwnJob {
   /** The absolute path of the job's node. */
@@ -74,7 +77,7 @@ export class OwnJob {
     const before = this.#keys ?? [this.#run.key]
     this.#keys = isRemoved.then(
       (isGone) => (isGone ? [undefined] : before),
-      (error) => keysAfterError(before, undefined, error),
+      (error) => keysAfterError(before, null, error),
     )
   }
 
@@ -82,16 +85,24 @@ export class OwnJob {
   async replace(replacement: Replacement, origin: Origin): Promise<Submitted> {
     const { steps } = this
     const read = steps?.beginReplacement(origin) ?? []
-    const send = async ([key, ...later]: Keys): Promise<Submitted | undefined> => {
-      const submitted = await this.#send(replacement, key, read, origin)
-      return submitted?.outcome === 'lost' && later.length > 0 ? send(later) : submitted
+    // The next call skips these keys. Calls with a time limit might otherwise never reach the job's key.
+    const ruledOut = new Set<Key>()
+    const send = async (keys: Keys): Promise<Submitted | undefined> => {
+      let submitted: Submitted | undefined
+      for (const key of keys) {
+        submitted = await this.#send(replacement, key, read, origin)
+        if (submitted?.outcome !== 'lost' && submitted?.outcome !== 'known') break
+        if (typeof key === 'string') ruledOut.add(key)
+      }
+      return submitted
     }
     const before = this.#keys ?? [this.#run.key]
     const sent = before instanceof Promise ? before.then(send) : send(before)
     this.#keys = sent.then(
       (submitted) =>
         submitted?.outcome === 'replaced' || submitted?.outcome === 'new' ? [keyIn(replacement.data)] : before,
-      (error) => keysAfterError(before, keyIn(replacement.data), error),
+      async (error) =>
+        (await keysAfterError(before, keyIn(replacement.data), error)).filter((key) => !ruledOut.has(key)),
     )
     let submitted: Submitted | undefined
     try {
@@ -109,13 +120,17 @@ export class OwnJob {
   /** Resolves with undefined, and sends nothing, if the replacement is meant for another ensemble. */
   async #send(
     replacement: Replacement,
-    key: string | undefined,
+    key: Key,
     read: readonly number[],
     origin: Origin,
   ): Promise<Submitted | undefined> {
     const { context, data, submit } = replacement
-    // The cancellation aborts a step's signal, though perhaps not yet.
-    if (key === undefined) return origin === 'step signal' ? { czxid: 0n, outcome: 'lost' } : submit(data, true)
+    if (typeof key !== 'string') {
+      // The cancellation aborts a step's signal, though perhaps not yet.
+      if (origin === 'step signal') return { czxid: 0n, outcome: 'lost' }
+      // If the cancellation has not been applied, an existing job may be another caller's edit.
+      return submit(data, key === undefined)
+    }
     if (context.rootOwner !== this.#owner && !(await this.#isSameEnsemble(replacement, key))) return undefined
     const isOwn = origin !== 'client' || undefined
     const submitted = await submit(withHandover(data, { key, read: key === this.#run.key ? read : [], isOwn }), true)
@@ -134,7 +149,7 @@ export class OwnJob {
   }
 }
 
-async function keysAfterError(before: Keys | Promise<Keys>, key: string | undefined, error: unknown): Promise<Keys> {
+async function keysAfterError(before: Keys | Promise<Keys>, key: Key, error: unknown): Promise<Keys> {
   return error instanceof CoordError && error.notApplied ? before : [...(await before), key]
 }
 

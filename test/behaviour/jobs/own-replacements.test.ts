@@ -1,7 +1,7 @@
 /** A job's own replacement does nothing once another caller has cancelled or replaced the job. */
 import assert from 'node:assert/strict'
 import { AsyncResource } from 'node:async_hooks'
-import type { JobRun, Jobs } from '../../../lib/recipes/index.ts'
+import type { JobRun, Jobs, JobWorkOptions } from '../../../lib/recipes/index.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { collectWarnings } from '../../support/warnings.ts'
 import { testWith } from '../../support/with-fixture.ts'
@@ -28,6 +28,18 @@ const rounds: Record<string, Round> = {
   'a call that it does not await': (_, slow, [jobs]) => slow().then(() => void jobs.submit('own', next)),
   'a step': (run, slow, [jobs]) =>
     run.step('renew', () => slow().then(() => void jobs.submit('own', next).catch(() => {}))),
+}
+
+/** Makes a call whose signal aborts after `ms` or, with 0, before anything is sent. Resolves with whether it succeeded. */
+function within(ensemble: Ensemble, ms: number, call: (signal: AbortSignal) => Promise<unknown>): Promise<boolean> {
+  const stop = new AbortController()
+  const called = call(stop.signal)
+  if (ms === 0) stop.abort()
+  else void ensemble.sleep(ms).then(() => stop.abort())
+  return called.then(
+    () => true,
+    () => false,
+  )
 }
 
 for (const [backend, queuesOf] of Object.entries(backends))
@@ -113,6 +125,106 @@ for (const [backend, queuesOf] of Object.entries(backends))
             await ensemble.until(web.submit('first', { id: 'x' }))
             await ensemble.advance(8000)
             assert.deepEqual(values, isCancelled ? ['first'] : ['first', 'last'], `after ${abortMs} ms`)
+          }
+        })
+
+    type Replace = (value: string, abortMs: number) => Promise<boolean>
+
+    /** Runs `round` once for each abort time up to 9 ms, and checks the values with which the job runs. */
+    async function checkRounds(
+      ensemble: Ensemble,
+      expected: readonly string[],
+      round: (abortMs: number, replace: Replace, queues: Queues) => Promise<unknown>,
+      options: JobWorkOptions = {},
+    ): Promise<void> {
+      using _ = collectWarnings()
+      const queues = queuesOf(ensemble)
+      const [jobs, web] = queues
+      const replace: Replace = (value, ms) => within(ensemble, ms, (signal) => jobs.submit(value, { ...next, signal }))
+      let values: unknown[] = []
+      let abortMs = 0
+      const work = async (value: unknown) => void (values.push(value) === 1 && (await round(abortMs, replace, queues)))
+      await ensemble.until(jobs.work(work, options))
+      for (; abortMs < 10; abortMs += 1) {
+        values = []
+        await ensemble.until(web.submit('first', { id: 'x' }))
+        await ensemble.advance(options.timeoutMs === undefined ? 8000 : 60_000)
+        assert.deepEqual(values, expected, `after ${abortMs} ms`)
+      }
+    }
+
+    for (const isEdited of [false, true])
+      test(`${isEdited ? 'undoes no edit' : 'takes effect'} after several aborted replacements`, (ensemble) =>
+        checkRounds(ensemble, ['first', isEdited ? 'edited' : 'last'], async (abortMs, replace, [jobs, web]) => {
+          for (const ms of [0, abortMs, 0, 2 * abortMs, 3 * abortMs]) await replace('early', ms)
+          if (isEdited) await outbox(() => web.submit('edited', next))
+          await jobs.submit('last', next)
+        }))
+
+    test('takes effect although the time limit of one call is too short to try every key', (ensemble) =>
+      checkRounds(ensemble, ['first', 'last'], async (abortMs, replace) => {
+        for (let call = 0; call < 40; call += 1) await replace('early', 0)
+        await replace('early', abortMs)
+        for (let call = 0; call < 40; call += 1) if (await replace('last', 50)) return
+      }))
+
+    test('undoes no edit after an aborted cancellation', (ensemble) =>
+      checkRounds(ensemble, ['first', 'edited'], async (abortMs, _, [jobs, web]) => {
+        const isConfirmed = await within(ensemble, abortMs, (signal) => jobs.job('x').cancel({ signal }))
+        await ensemble.sleep(100)
+        await outbox(() => web.submit('edited', next))
+        // After a confirmed cancellation, the run has no job, and its submission is an ordinary edit.
+        if (!isConfirmed) await jobs.submit('last', next)
+      }))
+
+    test('takes effect after an aborted cancellation and an aborted replacement', (ensemble) =>
+      checkRounds(ensemble, ['first', 'last'], async (abortMs, replace, [jobs]) => {
+        await within(ensemble, 1, (signal) => jobs.job('x').cancel({ signal }))
+        await ensemble.sleep(100)
+        await replace('early', 2 * abortMs)
+        await jobs.submit('last', next)
+      }))
+
+    test('takes effect after its last attempt has timed out and a replacement was aborted', (ensemble) =>
+      checkRounds(
+        ensemble,
+        ['first', 'last'],
+        async (abortMs, replace, [jobs]) => {
+          await ensemble.sleep(50_000)
+          await replace('early', 2 * abortMs)
+          await jobs.submit('last', next)
+        },
+        { attempts: 1, timeoutMs: 1000 },
+      ))
+
+    if (backend === 'dispatcher')
+      for (const source of ['its function', 'a step'])
+        test(`from ${source} keeps only the unread event after several aborted replacements`, async (ensemble) => {
+          using _ = collectWarnings()
+          const [jobs, web] = queuesOf(ensemble)
+          let seen: unknown[] = []
+          let abortMs = 0
+          const renew = async () => {
+            for (const ms of [0, abortMs, 0])
+              await within(ensemble, ms, (signal) => jobs.submit('early', { ...next, signal }))
+            await jobs.submit('last', next)
+          }
+          const work = async (value: unknown, run: JobRun) => {
+            if (value === 'first') {
+              await run.waitFor('read')
+              await (source === 'a step' ? run.step('renew', renew) : renew())
+              return
+            }
+            const read = await run.waitFor('read', { timeoutMs: 100 }).catch(() => undefined)
+            seen = [value, read, await run.waitFor('unread')]
+          }
+          await ensemble.until(jobs.work(work))
+          for (; abortMs < 10; abortMs += 1) {
+            seen = []
+            const job = await ensemble.until(web.submit('first', { id: 'x' }))
+            for (const name of ['unread', 'read']) await ensemble.until(job.send(name, name))
+            await ensemble.advance(20_000)
+            assert.deepEqual(seen, ['last', undefined, 'unread'], `after ${abortMs} ms`)
           }
         })
 
