@@ -153,13 +153,15 @@ export class RestoreRules implements CopyRules {
   }
 
   /**
-   * Whether a node is an inbox or a folder of a job queue or task list with a live worker, whose assignments are
+   * Whether a node is an inbox, folder or mark of a job queue or task list with a live worker, whose assignments are
    * persistent nodes. Only the target can show this, because the backup may have no trace of the recipe.
    */
   async #servesLiveWorkers(target: string, found: NodeModeInfo | undefined): Promise<boolean> {
     const [parent, name] = [parentOf(target), nameOf(target)]
     const isInbox = nameOf(parent) === 'inbox' && isUniqueName(name)
-    if (!isInbox && found?.mode !== 'container' && !workersLayout.root.ownNames.includes(name)) return false
+    const layouts = nameOf(parentOf(parent)) === 'jobs' ? [workersLayout, jobsLayout] : [workersLayout]
+    const isOwn = found?.mode === 'container' || layouts.some(({ root }) => root.ownNames.includes(name))
+    if (!isInbox && !isOwn) return false
     const workers = below(isInbox ? parentOf(parent) : parent, 'workers')
     return holds(nodesOf(this.#options.to.recipeContext()), workers, { isName: isUniqueName, isNode: isEphemeralAt })
   }

@@ -11,6 +11,7 @@ import { localContext } from '../../../../lib/overviews/local-context.ts'
 import { nodesOf } from '../../../../lib/recipes/common/node-reader.ts'
 import { releases, releasesSince } from '../../../released/build.ts'
 import { entityOptions } from '../../../support/public-calls.ts'
+import { replaced } from '../../../support/system-faults.ts'
 import { folderFor } from '../../../support/temp-folder.ts'
 import { until } from '../../../support/until.ts'
 import { runCli } from '../run-cli.ts'
@@ -313,6 +314,54 @@ describe('the layouts of recipes', () => {
       await restoreWithDelete(coord)
       assert.deepEqual(await nodes(), expected)
     })
+
+  for (const hasOwnAcl of [false, true])
+    it(`let --delete keep a paused job queue with a live worker${hasOwnAcl ? ' and changed ACLs' : ''}, which the backup lacks`, async () => {
+      await using coord = await start()
+      await coord.exportSnapshot(folder.at('backup'))
+      const jobs = coord.jobs('x')
+      let hasStarted = false
+      await jobs.work((value, run) => {
+        hasStarted = true
+        return untilAborted(value, run)
+      })
+      await jobs.submit(1, { id: 'running' })
+      await until('the job runs', () => hasStarted)
+      await jobs.pause()
+      await jobs.submit(2, { id: 'held' })
+      const folders = async (): Promise<string[]> => (await coord.getChildren('/jobs/x')).children
+      const expected = await folders()
+      if (hasOwnAcl) for (const name of expected) await coord.setAcl(`/jobs/x/${name}`, acl)
+      await restoreWithDelete(coord)
+      assert.deepEqual([await folders(), await jobs.counts()], [expected, { waiting: 1, running: 1, failed: 0 }])
+    })
+
+  it('let --delete keep the inbox of a worker that registers after the folder was found unused', async () => {
+    await using coord = await start()
+    await coord.exportSnapshot(folder.at('backup'))
+    await coord.create(`/x/inbox/${hex}`, undefined, { parents: true })
+    // Load the class as the CLI does. Under mocha, a static import can yield a second copy.
+    const { RestoreRules } = await import('../../../../adapters/cli/restore/rules.ts')
+    const passes = new Set<unknown>()
+    let inbox: string | undefined
+    using _ = replaced(
+      RestoreRules.prototype,
+      'mayDelete',
+      (mayDelete) =>
+        async function (this: unknown, target) {
+          const isUnused = await mayDelete.call(this, target)
+          // The first pass only checks.
+          if (target === '/x/inbox' && passes.add(this).size === 2) {
+            assert.ok(isUnused)
+            await runTask(coord)
+            inbox = `/x/inbox/${(await coord.getChildren('/x/workers')).children[0]}`
+          }
+          return isUnused
+        },
+    )
+    await restoreWithDelete(coord)
+    assert.equal((await coord.exists(inbox ?? assert.fail('no worker has registered')))?.numChildren, 1)
+  })
 
   it('recognize a drained queue whose folders are persistent, as those of 0.1.0 are', async () => {
     await using coord = await start()
