@@ -7,6 +7,7 @@ import { idsIn } from '../../../lib/core/jobs/records/kept-ids.ts'
 import { isPermitted, noIdentities } from '../../../lib/core/tree/acl.ts'
 import type { AclEntry } from '../../../lib/index.ts'
 import type { RecipeLayout } from '../../../lib/recipes/common/layout.ts'
+import { holds, nodesOf } from '../../../lib/recipes/common/node-reader.ts'
 import { below, parentOf } from '../../../lib/recipes/common/paths.ts'
 import { jobsLayout } from '../../../lib/recipes/jobs/layout.ts'
 import { type CopyCounts, type CopyOptions, copyTree } from '../copy-tree.ts'
@@ -116,8 +117,13 @@ export class Restore {
   async #isInUse(root: string, { unit }: RecipeLayout): Promise<boolean> {
     const { to, fromPath, toPath } = this.#options
     const target = moved(root, fromPath, toPath)
-    const stats = await Promise.all((unit?.userFolders ?? []).map((name) => to.exists(below(target, name))))
-    return stats.some((stat) => stat !== undefined && stat.numChildren > 0)
+    const nodes = nodesOf(to.recipeContext())
+    // An application's folders may have these names, so only ephemeral nodes count. In a busy recipe, a listed node may
+    // be gone before it is read.
+    const isNode = async (_: unknown, path: string): Promise<boolean> =>
+      ((await nodes.modeOf(path))?.mode ?? 'ephemeral') === 'ephemeral'
+    for (const name of unit?.userFolders ?? []) if (await holds(nodes, below(target, name), { isNode })) return true
+    return false
   }
 
   /** Writes the differences, after `survey`. The changed job queues stay paused until `finish`. */

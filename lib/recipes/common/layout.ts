@@ -60,7 +60,7 @@ export interface UnitLayout {
   readonly leftOut: readonly string[]
   /** The folders whose children count attempts in their versions, which a restore therefore reproduces. */
   readonly versioned: readonly string[]
-  /** The folders that have children while a process uses the recipe. A restore does not change it at that time. */
+  /** The folders that have ephemeral children while a process uses the recipe. A restore does not change it then. */
   readonly userFolders: readonly string[]
 }
 

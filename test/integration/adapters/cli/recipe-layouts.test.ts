@@ -266,6 +266,18 @@ describe('the layouts of recipes', () => {
       assert.equal(await coord.getAllChildrenNumber('/ann'), 2)
     })
 
+  for (const other of ['taken', 'failed'])
+    it(`let --delete empty an application's folders items and ${other}, which were empty in the backup`, async () => {
+      await using coord = await start()
+      const paths = ['/shop/items/1', `/shop/${other}/1`]
+      await plant(...paths)(coord)
+      for (const path of paths) await coord.delete(path)
+      await coord.exportSnapshot(folder.at('backup'))
+      await plant(...paths)(coord)
+      await restoreWithDelete(coord)
+      assert.equal(await coord.getAllChildrenNumber('/shop'), 2)
+    })
+
   const running =
     (add: Arrange): Arrange =>
     async (coord) => {
