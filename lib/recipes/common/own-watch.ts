@@ -6,6 +6,7 @@
  */
 import type { WatchListener } from '../../api/options/call-options.ts'
 import type { WriteWatch } from '../../api/session-calls.ts'
+import type { NodeReadResult } from '../../ports/session-link.ts'
 
 export class OwnWatch implements WriteWatch {
   sentAt: number | undefined
@@ -25,6 +26,13 @@ export class OwnWatch implements WriteWatch {
 
   isIntact(path: string): boolean {
     return this.watched?.path === path
+  }
+
+  /** Returns the read of the node's parent, and forgets it. Its data may share a pooled block, and the watch lives long. */
+  takeParent(): NodeReadResult | undefined {
+    const parent = this.watched?.parent
+    this.watched &&= { ...this.watched, parent: undefined }
+    return parent
   }
 
   /** Passes the event to `listener`. Returns false if the watch is not intact, so that no event will follow. */

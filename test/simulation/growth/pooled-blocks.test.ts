@@ -41,7 +41,7 @@ const holders: Record<string, Holder> = {
   elections: async (coord) => (id) => coord.elect(`/${id}`, { data: value, onElected: () => {} }),
   'held locks': async (coord) => (id) => coord.lock(`/${id}`),
   'waiting locks': async (coord) => () => [coord.lock('/lock').catch(() => {})],
-  'taken items': async (coord) => () =>
+  'taken items @sample': async (coord) => () =>
     coord
       .queue('/q')
       .put(value)
