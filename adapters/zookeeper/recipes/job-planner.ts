@@ -68,7 +68,7 @@ export class JobPlanner extends Planner {
       if (kind === 'items') {
         const job = this.#jobOf(name)
         if (inner === undefined) job.item = after && jobItemOf(after.data, after.stat)
-        else job.run = after && runRecordOf(after.data, after.stat)
+        else if (inner === 'run') job.run = after && runRecordOf(after.data, after.stat)
       } else if (kind === 'workers') this.#takeWorker(name, after)
       else if (kind === 'inbox') this.#takeInbox(name, inner, after)
     }
