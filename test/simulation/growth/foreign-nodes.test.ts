@@ -2,13 +2,16 @@
 import assert from 'node:assert/strict'
 import { type Coord, setWarningHandler } from '../../../lib/index.ts'
 import { Revisions } from '../../../lib/recipes/config/revisions.ts'
+import { partitionIds } from '../../../lib/recipes/entities/entities-tree.ts'
 import { createTestEnsemble } from '../../../lib/testing/index.ts'
 import { actAsOnZooKeeper } from '../../support/zookeeper-backends.ts'
 import { type Cycle, cycles, sleepIn } from './leak-cycles.ts'
 import { interceptCalls } from './session-calls.ts'
 
 /** Far more calls than a cycle needs, or than a retry with backoff makes during the test. */
-const callsMax = 300
+const usualCallsMax = 300
+/** Even without a foreign node, entities need 6 calls to start each partition, or 13 with the fallbacks. */
+const entityCallsMax = usualCallsMax + 13 * partitionIds.length
 
 const slowCycles: Record<string, Cycle> = {
   'an item that waits in a queue @sample': async (client) => {
@@ -47,6 +50,7 @@ async function disturb(cycle: Cycle, target: number, usesFallbacks: boolean): Pr
     // An ephemeral node rejects the child.
     if (type === 'created' && created.push(path) === target) other.create(`${path}/note`).catch(() => {})
   })
+  const callsMax = cycle === cycles['entities, unique key'] ? entityCallsMax : usualCallsMax
   let calls = 0
   interceptCalls(coord, () => ++calls < callsMax)
   cycle(coord, 'id').catch(() => {})
