@@ -1,6 +1,7 @@
 /** Many waiters and many names cost no more than their number. Each scenario runs at two sizes, and its work is counted. */
 import assert from 'node:assert/strict'
 import { type Client, type Coord, type Lock, setWarningHandler } from '../../../lib/index.ts'
+import { longQueueMin } from '../../../lib/recipes/locks/wait-queue-order.ts'
 import { type FleetOptions, VirtualFleet } from '../../behaviour/remote-clients/fleet.ts'
 import { WorkCounter } from './work-counter.ts'
 
@@ -126,15 +127,21 @@ describe('work grows linearly', () => {
       assertLinear(150, async ({ fleet, coord, count, phase }) => {
         const clients = Array.from({ length: 5 }, () => connect(fleet))
         const holder = await fleet.until(acquire(coord))
+        const use = (index: number): Promise<void> =>
+          acquire(clients[index % 5] as Client).then((held) => held.release())
         const calls: Promise<void>[] = []
         await phase('arriving one by one', async () => {
           for (let index = 0; index < count; index += 1) {
-            calls.push(acquire(clients[index % 5] as Client).then((held) => held.release()))
+            calls.push(use(index))
             await fleet.sleep(1)
           }
         })
         await phase('waiting', () => fleet.sleep(60_000))
+        // A short queue has cheaper hand-overs, so later calls keep the queue long at both sizes.
+        const later = Promise.all(Array.from({ length: longQueueMin }, (_, index) => use(index)))
+        await fleet.advance(100)
         await phase('succeeding', () => Promise.all([holder.release(), ...calls]))
+        await fleet.until(later)
       }))
 
     it(`with the calls that give up on one ${name}`, () =>
