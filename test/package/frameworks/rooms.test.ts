@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinEnsemble } from 'embedded-coord'
+import { type Coord, joinEnsemble } from 'embedded-coord'
 import { memoryStorage } from 'embedded-coord/testing'
 import { WebSocket } from 'ws'
 import { kill, outputOf, stop } from '../../support/children.ts'
@@ -16,6 +16,13 @@ import { until } from '../../support/until.ts'
 
 const idsOf = (prefix: string, length: number) => Array.from({ length }, (_, index) => `${prefix}-${index}`)
 const editsIn = (text: string) => text.split(';').filter(Boolean).sort()
+
+const observe = (peers: string[]) =>
+  joinEnsemble({ peers, listen: { port: 0 }, role: 'observer', storage: memoryStorage() })
+const untilBalanced = (coord: Coord) =>
+  until('every process has its share', async () =>
+    (await coord.workers('/rooms').status()).workers.every(({ tasks }) => tasks === 32),
+  )
 
 describe('the example rooms', () => {
   let folder = ''
@@ -144,11 +151,8 @@ describe('the example rooms', () => {
   it("serves every key within a second of a killed process's session, with the edits of open pages", () =>
     retryAfterStall(150, async () => {
       await using site = await startSite(3_600_000)
-      const options = { peers: site.peers, listen: { port: 0 }, role: 'observer', storage: memoryStorage() } as const
-      await using observer = await joinEnsemble(options)
-      await until('every process has its share', async () =>
-        (await observer.workers('/rooms').status()).workers.every(({ tasks }) => tasks === 32),
-      )
+      await using observer = await observe(site.peers)
+      await untilBalanced(observer)
       const clients = idsOf('open', 24).map((id) => site.connect(id))
       for (const client of clients) client.type('typed;')
       const readAll = () =>
@@ -172,6 +176,11 @@ describe('the example rooms', () => {
 
   it('rejects the late save of a process that was stopped', async () => {
     await using site = await startSite(3_600_000)
+    {
+      // Until then, the process that will be stopped may own no document, or save its documents in a move.
+      await using observer = await observe(site.peers)
+      await untilBalanced(observer)
+    }
     const ids = idsOf('document', 30)
     const postAll = (edit: string, at?: number) => Promise.all(ids.map((id) => site.request(`/rooms/${id}`, edit, at)))
     await postAll('early;')
