@@ -10,11 +10,11 @@
 
 full_groups='release-gate comparison sim-library sim-consensus sim-workloads sim-exhaustive sim-aborts sim-leaks mutants-1 mutants-2'
 full_groups+=' test-mutants modes processes deployments soak crashes system-calls zookeeper third-party lease-and-archive kubernetes'
-full_groups+=' package runtimes frameworks traced-builds platforms benchmarks docs'
+full_groups+=' package rehearsals runtimes frameworks traced-builds platforms benchmarks docs'
 
 # A group of the first kind runs one test file at a time, and mostly waits. If a run has groups of both kinds, they run
 # side by side. All other groups run alone, because they measure time or keep both cores busy in real time.
-waiting_groups='third-party lease-and-archive package runtimes frameworks traced-builds platforms'
+waiting_groups='third-party lease-and-archive package rehearsals runtimes frameworks traced-builds platforms'
 simulated_groups='comparison sim-library sim-consensus sim-workloads sim-exhaustive sim-aborts sim-leaks mutants-1 mutants-2 test-mutants'
 
 # These groups test other libraries, so they cannot block a release.
@@ -191,8 +191,12 @@ steps_of() {
       real_time npm run test:interop -- /deployment.test
       ;;
     package)
-      needs binutils iproute2 util-linux
-      real_time npm run test:package -- --skip runtimes/ --skip frameworks/ --skip platforms/
+      needs binutils
+      real_time npm run test:package -- --skip runtimes/ --skip frameworks/ --skip platforms/ --skip upgrades/
+      ;;
+    rehearsals)
+      needs iproute2 util-linux openssl
+      real_time npm run test:package -- upgrades/
       ;;
     runtimes)
       needs bsdutils procps util-linux
