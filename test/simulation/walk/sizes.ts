@@ -1,5 +1,6 @@
 /** Measures a state for the walks that check the budgets. */
 import { memoryHeld } from '../../../benchmarks/growth/memory.ts'
+import { median } from '../../../benchmarks/statistics.ts'
 import { ReplicatedState } from '../../../lib/core/state/apply.ts'
 import { TreeRestoration } from '../../../lib/core/state/restoration.ts'
 import type { DataTree } from '../../../lib/core/tree/data-tree.ts'
@@ -7,7 +8,7 @@ import { encodeSlice, readRecords } from '../../../lib/wire/stored.ts'
 import { walk } from '../../unit/core/tree/state.ts'
 
 /** One state is too small to be measured. */
-const copies = 40
+const copies = 14
 
 export function checkpointOf(state: ReplicatedState): Uint8Array[] {
   const [frozen, chunks] = [state.freeze(), [] as Uint8Array[]]
@@ -22,12 +23,18 @@ export function restore(chunks: readonly Uint8Array[]): ReplicatedState {
   return new ReplicatedState(restoration.finish())
 }
 
-/** Returns the heap that is freed with a state. */
+/** Returns the heap that is freed with a state. The median of three rounds ignores what V8 happens to free in one. */
 export async function heapOf(create: () => ReplicatedState): Promise<number> {
-  const states = Array.from({ length: copies }, create)
-  const { heap } = await memoryHeld()
-  states.length = 0
-  return ((heap - (await memoryHeld()).heap) * 2 ** 20) / copies
+  const states = Array.from({ length: 3 * copies }, create)
+  const freed: number[] = []
+  let { heap } = await memoryHeld()
+  while (states.length > 0) {
+    const before = heap
+    states.length -= copies
+    heap = (await memoryHeld()).heap
+    freed.push(before - heap)
+  }
+  return (median(freed) * 2 ** 20) / copies
 }
 
 /** The dispatcher's nodes are limited by the workers' capacity. */
