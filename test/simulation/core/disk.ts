@@ -83,7 +83,7 @@ export class DiskImage {
         throw new Violation('CommittedLogDurability', 'the log is cut below the checkpoint')
       }
       // A crash after such a write would leave a store that looks like an old copy (`isBehind`).
-      if (this.epochs.accepted <= this.epochs.current) {
+      if (this.epochs === undefined || this.epochs.accepted <= this.epochs.current) {
         throw new Violation('Marks', 'the log is cut before a later epoch has been accepted')
       }
       this.#keep((end) => end <= truncateAfter)
