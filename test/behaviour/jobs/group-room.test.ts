@@ -169,6 +169,10 @@ describe('the room of a job group', () => {
     for (let round = 0; round < 91; round += 1) accepted += (await submit(1000, 'newsletter')).filter(Boolean).length
     assert.equal(accepted, 90_000)
     assert.equal((await submit(1000, 'shop')).filter(Boolean).length, 910)
+    await assert.rejects(ensemble.until(hooks.group('shop').retry()), {
+      code: 'COORD_QUOTA_EXCEEDED',
+      message: /the job's group has used up its share/,
+    })
   })
 
   it('lists a page of groups, or of the jobs of one, without visiting the others', async () => {
