@@ -157,7 +157,9 @@ steps_of() {
       ;;
     deployments)
       needs bsdutils chromium procps util-linux
-      real_time npm run test:integration -- deployments/ --skip kill-cycles --skip full-memory --skip deployments/shop
+      # The gate runs the files of the second line, with the same cases.
+      real_time npm run test:integration -- deployments/ --skip kill-cycles --skip full-memory --skip deployments/shop \
+        --skip stores-of-releases --skip crash-handlers --skip normal-exits --skip deployments/closing.test
       ;;
     crashes)
       # Each of these tests keeps both cores busy.
