@@ -57,6 +57,8 @@ export class Chromium implements AsyncDisposable {
     const options = ['--headless', '--disable-gpu', '--no-first-run']
     options.push('--disable-background-networking', '--disable-component-update', '--disable-sync')
     options.push('--remote-debugging-port=0')
+    // Chromium otherwise ignores navigations beyond 200 in ten seconds, which a crawler reaches on a fast machine.
+    options.push('--disable-ipc-flooding-protection')
     // Chromium's sandbox does not start as root.
     if (process.getuid?.() === 0) options.push('--no-sandbox')
     const browser = spawn(program, [...options, `--user-data-dir=${folder}`, 'about:blank'], {
