@@ -61,7 +61,7 @@ ${ratioTable(report)}
 
 The guarantees still differ:
 
-- Redis has no failover here. Its reads check no quorum, and can return writes that are not replicated yet. Its lock has no queue or fencing token, and BullMQ's workers wait for no replica.
+- Redis has no failover here. Its reads check no quorum, and can return writes that are not replicated yet. Its lock has no queue or fencing token, and BullMQ's workers wait for no replica. The tuned Redis pipelines all writes on one connection per process.
 - etcd's writes and reads match ours. Its lock here has no queue, and its job is three bare writes, without retries or competing workers.
 - The rate limits of both use fixed windows.
 
